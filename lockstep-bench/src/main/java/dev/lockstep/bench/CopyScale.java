@@ -23,7 +23,11 @@ import redis.clients.jedis.Jedis;
 public final class CopyScale {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--part", "part to run: 1 cost per write, 2 shards, 3 threads, 4 keys, 5 stalled target; 0 for all", 0, 0),
+            new Options.Spec(
+                    "--part",
+                    "part to run: 1 cost per write, 2 shards, 3 threads, 4 keys, 5 stalled target; 0 for all",
+                    0,
+                    0),
             new Options.Spec("--rounds", "measured rounds", 3, 1),
             new Options.Spec("--warmups", "warm-up rounds, not measured", 0, 0),
             new Options.Spec("--percent", "percentage of the default numbers of shards, writes and keys", 100, 1),

@@ -33,8 +33,8 @@ public final class DatabaseCosts {
     private static final int LOG_FOLLOWER_LOAD_NUMBER = 8;
     private static final int WRITES_PER_SECOND = 100;
 
-    private static final List<Options.Spec> OPTIONS =
-            Options.roundSpecs(9, 1_000, 3, new Options.Spec("--load", "run only this workload, 1 to 8; 0 for all", 0, 0));
+    private static final List<Options.Spec> OPTIONS = Options.roundSpecs(
+            9, 1_000, 3, new Options.Spec("--load", "run only this workload, 1 to 8; 0 for all", 0, 0));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("calls/s", 0, true),

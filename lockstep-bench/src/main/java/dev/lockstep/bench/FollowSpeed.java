@@ -194,7 +194,8 @@ public final class FollowSpeed {
         long startNanos = System.nanoTime();
         while (!condition.getAsBoolean()) {
             if (System.nanoTime() - startNanos > TIMEOUT.toNanos()) {
-                throw new IllegalStateException("No change arrived from the database log for " + TIMEOUT.toSeconds() + " s");
+                throw new IllegalStateException(
+                        "No change arrived from the database log for " + TIMEOUT.toSeconds() + " s");
             }
             Thread.sleep(5);
         }

@@ -53,7 +53,9 @@ public final class KeyByKey {
             results.compare(
                     CopyData.MIXED.name(options.number("--keys")),
                     COLUMNS,
-                    List.of(new CopyMode("Key by key, with CLIENT TRACKING", "-psync"), new CopyMode("By PSYNC", "+psync")),
+                    List.of(
+                            new CopyMode("Key by key, with CLIENT TRACKING", "-psync"),
+                            new CopyMode("By PSYNC", "+psync")),
                     CopyMode::name,
                     mode -> {
                         source.primary().command("ACL", "SETUSER", "default", mode.aclRule());

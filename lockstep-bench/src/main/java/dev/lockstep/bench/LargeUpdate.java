@@ -20,8 +20,8 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class LargeUpdate {
 
-    private static final List<Options.Spec> OPTIONS =
-            List.of(new Options.Spec("--rows", "rows in the larger update; the smaller one has a tenth as many", 1_000_000, 1_000));
+    private static final List<Options.Spec> OPTIONS = List.of(new Options.Spec(
+            "--rows", "rows in the larger update; the smaller one has a tenth as many", 1_000_000, 1_000));
 
     private static final long SAMPLE_NANOS = 200_000_000;
 

@@ -38,8 +38,7 @@ public final class SessionReads {
             primary.setReadFrom(ReadFrom.MASTER);
             Results results = new Results(
                     "session-reads",
-                    "90% GET and 10% SET, values of 100 bytes, 10,000 keys; " + redis.serverVersion() + ", "
-                            + servers,
+                    "90% GET and 10% SET, values of 100 bytes, 10,000 keys; " + redis.serverVersion() + ", " + servers,
                     options,
                     System.out);
             List<Contender> contenders = List.of(

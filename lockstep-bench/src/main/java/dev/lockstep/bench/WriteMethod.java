@@ -109,7 +109,8 @@ record WriteMethod(String name, int threads, Write write, Runnable closer) {
 
     private static boolean check(long acknowledged, int replicas) {
         if (acknowledged < replicas) {
-            throw new IllegalStateException("The write was acknowledged by " + acknowledged + " of " + replicas + " replicas");
+            throw new IllegalStateException(
+                    "The write was acknowledged by " + acknowledged + " of " + replicas + " replicas");
         }
         return true;
     }

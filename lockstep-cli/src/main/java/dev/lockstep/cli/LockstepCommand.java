@@ -23,8 +23,7 @@ import picocli.CommandLine.Mixin;
 /** The root command, which prints a short help when it has no subcommand. */
 @Command(
         name = "lockstep",
-        description =
-                "Monitors, migrates, backs up and tests Redis and Valkey deployments.",
+        description = "Monitors, migrates, backs up and tests Redis and Valkey deployments.",
         footer = {
             "",
             "Exit codes:",

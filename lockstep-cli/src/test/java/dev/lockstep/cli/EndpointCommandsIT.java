@@ -60,7 +60,7 @@ class EndpointCommandsIT {
         Run run = Run.of(command, "--fail-on", "warn", endpoint.uri());
         assertThat(run.code()).as(run.out() + run.err()).isZero();
         assertThat(run.out() + run.err())
-                .doesNotContain("null", "Exception", " down ", "redis-cli", "CONFIG SET", "announce", "Start a server");
+                .doesNotContain("null", "Exception", " down ", "redis-cli", "CONFIG SET", "announce", "NEW_HOST");
         return run.out();
     }
 
@@ -72,8 +72,8 @@ class EndpointCommandsIT {
                     .containsPattern("replica +\\S+ +hidden +\\d+ B +\\d s ago")
                     .contains("cannot provide: reads from replicas");
             assertThat(calm("doctor", endpoint))
-                    .contains("it does not offer CONFIG GET", "cannot provide: reads from replicas")
-                    .containsPattern("says that it is in step \\(.*users-differ");
+                    .contains("does not support CONFIG GET", "cannot provide: reads from replicas")
+                    .containsPattern("reports it as in sync \\(.*users-differ");
 
             JsonNode status = json(Run.of("status", "--json", endpoint.uri()));
             assertThat(status.at("/shards/0/replicas/0/hidden").asBoolean()).isTrue();
@@ -87,7 +87,7 @@ class EndpointCommandsIT {
         try (LocalEndpoint endpoint = LocalEndpoint.like(EndpointKind.TWEMPROXY).start(servers.primary())) {
             assertThat(calm("status", endpoint))
                     .contains("Not checked:", "no-primary", "writes-refused", "replica-behind");
-            assertThat(calm("doctor", endpoint)).contains("1 servers answered", "memory-full", "durable writes");
+            assertThat(calm("doctor", endpoint)).contains("1 server answered", "memory-full", "durable writes");
 
             Run switchover = Run.of("switchover", endpoint.uri());
             assertThat(switchover.code()).isEqualTo(1);
@@ -104,7 +104,7 @@ class EndpointCommandsIT {
         try (LocalEndpoint endpoint = LocalEndpoint.like(kind).start(servers.primary())) {
             for (String out : List.of(calm("status", endpoint), calm("doctor", endpoint))) {
                 assertThat(out).contains("Lockstep cannot provide");
-                assertThat(out.contains("it does not show how it replicates")).isEqualTo(!WITH_HISTORY.contains(kind));
+                assertThat(out.contains("does not report replication details")).isEqualTo(!WITH_HISTORY.contains(kind));
             }
         }
     }
@@ -137,7 +137,7 @@ class EndpointCommandsIT {
 
             assertThat(List.of(status, doctor)).allSatisfy(run -> {
                 assertThat(run.code()).isZero();
-                assertThat(run.out()).contains("the user may not run CLIENT ID", "An application's user may have");
+                assertThat(run.out()).contains("the user may not run CLIENT ID", "Your application's user may have");
             });
             assertThat(doctor.out()).contains("REPLICAOF").doesNotContain("provider", "Not checked");
         }
@@ -175,7 +175,7 @@ class EndpointCommandsIT {
             String report = json(Run.of("doctor", "--json", "redis://127.0.0.1:" + primary.port()))
                     .toString();
 
-            assertThat(report).contains(":" + port + " lacks").doesNotContain("-p " + port, "wrong-role");
+            assertThat(report).contains(":" + port + " lags by").doesNotContain("-p " + port, "wrong-role");
         }
     }
 
@@ -193,7 +193,7 @@ class EndpointCommandsIT {
             assertThat(List.of(Run.of("doctor", proxy.uri()), Run.of("status", "--fail-on", "error", proxy.uri())))
                     .allSatisfy(run -> {
                         assertThat(run.code()).isEqualTo(3);
-                        assertThat(run.out()).contains("behind the proxy for 16 of 16 keys");
+                        assertThat(run.out()).contains("cannot reach a primary for 16 of 16 test keys");
                     });
             assertThat(Run.of("status", proxy.uri()).code()).isEqualTo(4);
         }

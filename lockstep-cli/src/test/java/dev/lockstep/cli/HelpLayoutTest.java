@@ -64,8 +64,8 @@ class HelpLayoutTest {
     @Test
     void aLongPathDoesNotBreakAnExample() {
         String path = "/home/someone/projects/with/a/long/path/to/the/checkout/lockstep";
-        String help =
-                Run.of(Main.commandLine().setCommandName(path), "sync", "--help").out();
+        String help = Run.of(Main.commandLine().setCommandName(path), "sync", "--help")
+                .out();
         assertThat(help.lines()).contains("  " + path + " sync --from redis://old:6379 --to redis-cluster://new:7000");
     }
 

@@ -40,9 +40,19 @@ class MigrationGuideIT {
     /** What the page says that a service refuses, beyond its model. Where the page does not know, the test takes the harder case. */
     enum Service {
         ELASTICACHE("ElastiCache", EndpointKind.ELASTICACHE, "CLIENT TRACKING"),
-        AZURE("Azure Cache for Redis", EndpointKind.AZURE, "detected with keyspace events", "CLIENT PAUSE", "CLIENT TRACKING"),
+        AZURE(
+                "Azure Cache for Redis",
+                EndpointKind.AZURE,
+                "detected with keyspace events",
+                "CLIENT PAUSE",
+                "CLIENT TRACKING"),
         MEMORYSTORE("Memorystore", EndpointKind.PLAIN, "CLIENT TRACKING", "CLIENT PAUSE", "CONFIG"),
-        REDIS_CLOUD("Redis Cloud", EndpointKind.REDIS_CLOUD, "detected with keyspace events", "CLIENT PAUSE", "CLIENT TRACKING"),
+        REDIS_CLOUD(
+                "Redis Cloud",
+                EndpointKind.REDIS_CLOUD,
+                "detected with keyspace events",
+                "CLIENT PAUSE",
+                "CLIENT TRACKING"),
         /** With the replication permission. No model passes PSYNC on, so an ACL does the refusing. */
         ALIBABA("Alibaba Cloud", EndpointKind.PLAIN, AS_REPLICA, "CLIENT PAUSE"),
         ALIBABA_PROXY(

@@ -33,9 +33,8 @@ public final class Durability {
      */
     public static Durability replicas(int n) {
         if (n < 1) {
-            throw new IllegalArgumentException(
-                    "The number of replicas must be at least 1, but was " + n
-                            + ". To wait for no replica, use Durability.none()");
+            throw new IllegalArgumentException("The number of replicas must be at least 1, but was " + n
+                    + ". To wait for no replica, use Durability.none()");
         }
         return new Durability(n, null);
     }

@@ -73,8 +73,9 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
     public String toString() {
         if (writes.isEmpty() && (confirmedToo || forgotten > 0)) {
             return "Lockstep cannot confirm that shard " + shard + " still has "
-                    + (confirmedToo ? "its earlier writes" : forgotten
-                            + (forgotten == 1 ? " earlier write" : " earlier writes"))
+                    + (confirmedToo
+                            ? "its earlier writes"
+                            : forgotten + (forgotten == 1 ? " earlier write" : " earlier writes"))
                     + ", and cannot list the affected keys. After a restart, the shard has only the data that was"
                     + " saved to disk"
                     + (confirmedToo

@@ -190,7 +190,8 @@ class CommandsIT {
 
         assertThatThrownBy(shared::multi)
                 .isInstanceOf(UnsupportedOperationException.class)
-                .hasMessage("MULTI is not allowed on a shared view: it needs a dedicated connection: use Lockstep.exclusive()");
+                .hasMessage(
+                        "MULTI is not allowed on a shared view: it needs a dedicated connection: use Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.watch("key")).hasMessageContaining("Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.select(3)).hasMessageContaining("Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.waitForReplication(1, 10)).hasMessageContaining("Lockstep.exclusive()");
@@ -343,7 +344,8 @@ class CommandsIT {
 
         assertThatThrownBy(() -> view.sync().get("foo"))
                 .isInstanceOf(NotSentException.class)
-                .hasMessage("GET was not sent: this Lockstep instance is closed. Create a new instance, or close this one later");
+                .hasMessage(
+                        "GET was not sent: this Lockstep instance is closed. Create a new instance, or close this one later");
         assertThatThrownBy(other::exclusive)
                 .isInstanceOf(NotSentException.class)
                 .hasMessageContaining("closed");

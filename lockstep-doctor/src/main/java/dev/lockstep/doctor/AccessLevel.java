@@ -1,18 +1,17 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message.Separator;
-import dev.lockstep.topology.Message;
-import java.util.ArrayList;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ShellText;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 
 /** Whether the health check's ACL user may reconfigure a data node. A read-only user cannot run the commands that a fix suggests. */
 enum AccessLevel {

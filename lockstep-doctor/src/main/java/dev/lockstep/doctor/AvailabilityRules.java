@@ -4,12 +4,11 @@ import static dev.lockstep.doctor.Query.CLOCK;
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
 
-import dev.lockstep.topology.Message.Separator;
-import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.doctor.internal.NoPrimary;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.Comparator;
@@ -61,7 +60,11 @@ final class AvailabilityRules {
                     proxyFailure.failedKeys() == EndpointProbe.PROXY_TEST_KEYS
                             ? Location.DEPLOYMENT
                             : facts.shards().get(0).where(),
-                    Message.of("doctor.no-primary.proxy", proxyFailure.failedKeys(), EndpointProbe.PROXY_TEST_KEYS, proxyFailure.error()),
+                    Message.of(
+                            "doctor.no-primary.proxy",
+                            proxyFailure.failedKeys(),
+                            EndpointProbe.PROXY_TEST_KEYS,
+                            proxyFailure.error()),
                     Message.of("doctor.no-primary.proxy.risk"),
                     Message.of("doctor.no-primary.proxy.fix"));
         }
@@ -78,7 +81,10 @@ final class AvailabilityRules {
             reporter.add(
                     hasNoSlots ? Severity.WARN : Severity.ERROR, // without slots it has no keys either
                     primary == null ? shard.where() : primary.where(),
-                    loading.map(server -> NoPrimary.inShard(shard.shard(), facts.isCluster(), Message.of("doctor.no-primary.loading", server.where())))
+                    loading.map(server -> NoPrimary.inShard(
+                                    shard.shard(),
+                                    facts.isCluster(),
+                                    Message.of("doctor.no-primary.loading", server.where())))
                             .orElse(NoPrimary.describe(shard.shard(), facts.isCluster())),
                     hasNoSlots ? Message.of("doctor.no-primary.no-slots.risk") : NoPrimary.RISK,
                     loading.map(server -> FixText.of(WriteCheck.LOADING_FIX))
@@ -131,7 +137,13 @@ final class AvailabilityRules {
                         boolean inSync = shard.shard().hasInStep(replica.node());
                         reporter.warn(
                                 replica.where(),
-Message.join(Separator.SEMICOLON, describeUnreachable(Message.of("doctor.where.replica", replica.where()), replica.node().wasProbed(), replica.node().problemMessage()), LossRules.describeFailingFullSyncs(shard, replica)),
+                                Message.join(
+                                        Separator.SEMICOLON,
+                                        describeUnreachable(
+                                                Message.of("doctor.where.replica", replica.where()),
+                                                replica.node().wasProbed(),
+                                                replica.node().problemMessage()),
+                                        LossRules.describeFailingFullSyncs(shard, replica)),
                                 inSync
                                         ? Message.of("doctor.replica-down.in-sync.risk")
                                         : Message.of("doctor.replica-down.risk"),
@@ -147,7 +159,9 @@ Message.join(Separator.SEMICOLON, describeUnreachable(Message.of("doctor.where.r
     }
 
     static Message describeUnreachable(Message server, boolean polled, @Nullable Message problem) {
-        return polled ? Message.of("doctor.server.unreachable", server, problem) : Message.of("doctor.server.not-polled", server);
+        return polled
+                ? Message.of("doctor.server.unreachable", server, problem)
+                : Message.of("doctor.server.not-polled", server);
     }
 
     private static void saveFailed(ObservedFacts facts, Reporter reporter) {
@@ -169,7 +183,11 @@ Message.join(Separator.SEMICOLON, describeUnreachable(Message.of("doctor.where.r
             if (check.isNearlyFull() && check.usedBytes() <= check.maxMemoryBytes()) {
                 reporter.warn(
                         primary.where(),
-                        Message.of("doctor.memory-full", primary.where(), Server.formatBytes(check.usedBytes()), Server.formatBytes(check.maxMemoryBytes())),
+                        Message.of(
+                                "doctor.memory-full",
+                                primary.where(),
+                                Server.formatBytes(check.usedBytes()),
+                                Server.formatBytes(check.maxMemoryBytes())),
                         Message.of("doctor.memory-full.risk"),
                         check.memoryFix());
             }
@@ -184,7 +202,10 @@ Message.join(Separator.SEMICOLON, describeUnreachable(Message.of("doctor.where.r
                         Keyspace.of(primary.info().values()).stream().anyMatch(database -> database.expires() == 0))
                 .forEach(primary -> reporter.warn(
                         primary.where(),
-                        Message.of("doctor.nothing-to-evict", primary.where(), primary.settings().text("maxmemory-policy")),
+                        Message.of(
+                                "doctor.nothing-to-evict",
+                                primary.where(),
+                                primary.settings().text("maxmemory-policy")),
                         Message.of("doctor.nothing-to-evict.risk"),
                         new FixText()
                                 .add(Message.of("doctor.nothing-to-evict.fix"))
@@ -202,8 +223,10 @@ Message.join(Separator.SEMICOLON, describeUnreachable(Message.of("doctor.where.r
                         server.where(),
                         Message.of("doctor.clients-full", server.where(), connected, maxClients),
                         Message.of("doctor.clients-full.risk"),
-                        FixText.of(Message.of("doctor.clients-full.fix")).addOptIn(Message.of("doctor.clients-full.double"),
-                                server.configSetFix("maxclients", String.valueOf(2 * maxClients))));
+                        FixText.of(Message.of("doctor.clients-full.fix"))
+                                .addOptIn(
+                                        Message.of("doctor.clients-full.double"),
+                                        server.configSetFix("maxclients", String.valueOf(2 * maxClients))));
             }
         });
     }
@@ -215,7 +238,9 @@ Message.join(Separator.SEMICOLON, describeUnreachable(Message.of("doctor.where.r
     private static void lastConnectionTaken(ObservedFacts facts, Reporter reporter) {
         facts.servers()
                 .filter(server -> server.node().reachable()
-                        && server.queryStatus().errors().values().stream().anyMatch(ErrorReplies::isMaxClients))
+                        && server.queryStatus().errors().values().stream()
+                                .map(Message::toString)
+                                .anyMatch(ErrorReplies::isMaxClients))
                 .forEach(server -> reporter.error(
                         server.where(),
                         Message.of("doctor.no-free-connection", server.where()),

@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.RedisCli;
 import java.time.Duration;
 import java.time.Instant;
@@ -86,11 +86,25 @@ public record BackupReport(
             @Nullable Instant latest,
             long bytes,
             int gaps,
-            List<String> damage, List<Message> damageMessages) {
+            List<String> damage,
+            List<Message> damageMessages) {
 
         /** With sentences that cannot be translated. */
-        public Content(String deployment, @Nullable Instant oldest, @Nullable Instant latest, long bytes, int gaps, List<String> damage) {
-            this(deployment, oldest, latest, bytes, gaps, damage, damage.stream().map(Message::verbatim).toList());
+        public Content(
+                String deployment,
+                @Nullable Instant oldest,
+                @Nullable Instant latest,
+                long bytes,
+                int gaps,
+                List<String> damage) {
+            this(
+                    deployment,
+                    oldest,
+                    latest,
+                    bytes,
+                    gaps,
+                    damage,
+                    damage.stream().map(Message::verbatim).toList());
         }
     }
 
@@ -129,9 +143,7 @@ public record BackupReport(
         Long secondsOld = null;
         if (latest == null) {
             findings.add(noBackupFinding(
-                    folder,
-                    Message.of("doctor.backup.empty", folder),
-                    Message.of("doctor.backup.empty.fix")));
+                    folder, Message.of("doctor.backup.empty", folder), Message.of("doctor.backup.empty.fix")));
         } else {
             // The clock of the machine that makes the backup may be ahead.
             secondsOld = Math.max(0, Duration.between(latest, now).toSeconds());
@@ -147,22 +159,28 @@ public record BackupReport(
             }
         }
         if (upload != null && isBehind(upload, latest, maxAge, now)) {
-            findings.add(
-                    finding(
-                            "backup-upload-behind",
-                            folder,
-                            Message.join(Separator.COLON, Message.of("doctor.backup.upload", folder, describeProgress(upload)), Message.verbatim(Objects.requireNonNullElse(upload.failure, ""))),
-Message.of("doctor.backup.upload.risk"),
-                            Message.of("doctor.backup.upload.fix")));
+            findings.add(finding(
+                    "backup-upload-behind",
+                    folder,
+                    Message.join(
+                            Separator.COLON,
+                            Message.of("doctor.backup.upload", folder, describeProgress(upload)),
+                            Message.verbatim(Objects.requireNonNullElse(upload.failure, ""))),
+                    Message.of("doctor.backup.upload.risk"),
+                    Message.of("doctor.backup.upload.fix")));
         }
         if (!content.damage.isEmpty()) {
             int others = content.damage.size() - 1;
             findings.add(finding(
                     "backup-damaged",
                     folder,
-                    others == 0 ? content.damageMessages.get(0) : Message.of("doctor.backup.damaged.more", content.damageMessages.get(0), others),
+                    others == 0
+                            ? content.damageMessages.get(0)
+                            : Message.of("doctor.backup.damaged.more", content.damageMessages.get(0), others),
                     Message.of("doctor.backup.damaged.risk"),
-                    FixText.of(Message.of("doctor.backup.damaged.fix")).addCommands("lockstep verify " + RedisCli.quoted(folder)).toMessage()));
+                    FixText.of(Message.of("doctor.backup.damaged.fix"))
+                            .addCommands("lockstep verify " + RedisCli.quoted(folder))
+                            .toMessage()));
         }
         return new BackupReport(
                 folder,
@@ -195,7 +213,9 @@ Message.of("doctor.backup.upload.risk"),
     }
 
     private static Message describeProgress(Upload upload) {
-        return upload.reaches == null ? Message.of("doctor.backup.upload.none") : Message.of("doctor.backup.upload.reaches", upload.reaches);
+        return upload.reaches == null
+                ? Message.of("doctor.backup.upload.none")
+                : Message.of("doctor.backup.upload.reaches", upload.reaches);
     }
 
     /** The folder is missing, or no backup has been started in it. */
@@ -203,9 +223,7 @@ Message.of("doctor.backup.upload.risk"),
         return emptyReport(
                 folder,
                 noBackupFinding(
-                        folder,
-                        Message.of("doctor.backup.absent", folder),
-                        Message.of("doctor.backup.absent.fix")));
+                        folder, Message.of("doctor.backup.absent", folder), Message.of("doctor.backup.absent.fix")));
     }
 
     /** The folder may hold a backup, but the caller cannot tell. */
@@ -230,12 +248,7 @@ Message.of("doctor.backup.upload.risk"),
     }
 
     private static Finding noBackupFinding(String folder, Message observed, Message fix) {
-        return finding(
-                "no-backup",
-                folder,
-                observed,
-                Message.of("doctor.backup.absent.risk"),
-                fix);
+        return finding("no-backup", folder, observed, Message.of("doctor.backup.absent.risk"), fix);
     }
 
     private static Finding tooOldFinding(String folder, Instant latest, long secondsOld) {
@@ -248,7 +261,8 @@ Message.of("doctor.backup.upload.risk"),
     }
 
     private static Finding finding(String code, String folder, Message observed, Message impact, Message fix) {
-        return Finding.of(code, Severity.WARN, null, null, new Finding.Text(Message.verbatim(folder), observed, impact, fix));
+        return Finding.of(
+                code, Severity.WARN, null, null, new Finding.Text(Message.verbatim(folder), observed, impact, fix));
     }
 
     /** One line for people. */
@@ -266,8 +280,12 @@ Message.of("doctor.backup.upload.risk"),
 
     private static Message formatAge(long seconds) {
         if (seconds < 2 * 3_600) {
-            return seconds < 120 ? Message.of("doctor.unit.seconds", seconds) : Message.of("doctor.unit.minutes", seconds / 60);
+            return seconds < 120
+                    ? Message.of("doctor.unit.seconds", seconds)
+                    : Message.of("doctor.unit.minutes", seconds / 60);
         }
-        return seconds < 2 * 86_400 ? Message.of("doctor.unit.hours", seconds / 3_600) : Message.of("doctor.unit.days", seconds / 86_400);
+        return seconds < 2 * 86_400
+                ? Message.of("doctor.unit.hours", seconds / 3_600)
+                : Message.of("doctor.unit.days", seconds / 86_400);
     }
 }

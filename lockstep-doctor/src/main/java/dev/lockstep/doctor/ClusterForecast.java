@@ -23,7 +23,9 @@ final class ClusterForecast {
     private record Observer(NodeLine line, long nowMillis) {
 
         boolean missesPrimary() {
-            return hasFlaggedIt() || !line.connected() || (line.pingSentMillis() > 0 && nowMillis - line.pingSentMillis() > IN_FLIGHT_MILLIS);
+            return hasFlaggedIt()
+                    || !line.connected()
+                    || (line.pingSentMillis() > 0 && nowMillis - line.pingSentMillis() > IN_FLIGHT_MILLIS);
         }
 
         boolean hasFlaggedIt() {
@@ -32,7 +34,9 @@ final class ClusterForecast {
 
         /** The timeout runs from the first unanswered ping, which is sent at most half a timeout after the last reply. */
         long millisUntilFlagged(long timeoutMillis) {
-            long pingMillis = line.pingSentMillis() > 0 ? line.pingSentMillis() : Math.max(nowMillis, line.pongReceivedMillis() + timeoutMillis / 2);
+            long pingMillis = line.pingSentMillis() > 0
+                    ? line.pingSentMillis()
+                    : Math.max(nowMillis, line.pongReceivedMillis() + timeoutMillis / 2);
             return pingMillis + timeoutMillis - nowMillis;
         }
     }
@@ -44,29 +48,42 @@ final class ClusterForecast {
         if (observers.isEmpty()) {
             return Optional.empty();
         }
-        Optional<Server> promoted = shard.replicas().stream().filter(Server::isPrimary).findFirst();
+        Optional<Server> promoted =
+                shard.replicas().stream().filter(Server::isPrimary).findFirst();
         if (promoted.isPresent()) {
             return promoted.map(FailoverForecast::promoted);
         }
-        
+
         if (observers.stream().noneMatch(Observer::missesPrimary)) {
-            return Optional.of(new FailoverForecast(FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.cluster.undetected")));
+            return Optional.of(new FailoverForecast(
+                    FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.cluster.undetected")));
         }
-        List<ShardServers> voters = facts.shards().stream().filter(each -> !each.shard().slots().isEmpty()).toList();
+        List<ShardServers> voters = facts.shards().stream()
+                .filter(each -> !each.shard().slots().isEmpty())
+                .toList();
         long up = voters.stream()
-                .filter(each -> each.hasReachablePrimary() || observersOf(facts, each).stream().noneMatch(Observer::missesPrimary))
+                .filter(each -> each.hasReachablePrimary()
+                        || observersOf(facts, each).stream().noneMatch(Observer::missesPrimary))
                 .count();
         if (2 * up <= voters.size()) {
-            return Optional.of(FailoverForecast.impossible(Message.of("doctor.failover.cluster.no-majority", voters.size() - up, voters.size())));
+            return Optional.of(FailoverForecast.impossible(
+                    Message.of("doctor.failover.cluster.no-majority", voters.size() - up, voters.size())));
         }
         return FailoverForecast.withoutCandidate(shard).or(() -> Optional.of(timed(shard, observers)));
     }
 
     private static FailoverForecast timed(ShardServers shard, List<Observer> observers) {
-        long configured = shard.replicas().stream().mapToLong(replica -> replica.settings().number("cluster-node-timeout", 0)).max().orElse(0);
+        long configured = shard.replicas().stream()
+                .mapToLong(replica -> replica.settings().number("cluster-node-timeout", 0))
+                .max()
+                .orElse(0);
         long timeoutMillis = configured > 0 ? configured : ASSUMED_TIMEOUT_MILLIS;
         // The median, since a majority must flag the primary.
-        long[] delays = observers.stream().filter(each -> each.nowMillis > 0).mapToLong(each -> each.millisUntilFlagged(timeoutMillis)).sorted().toArray();
+        long[] delays = observers.stream()
+                .filter(each -> each.nowMillis > 0)
+                .mapToLong(each -> each.millisUntilFlagged(timeoutMillis))
+                .sorted()
+                .toArray();
         long detectionMillis = delays.length == 0 ? 0 : delays[delays.length / 2];
         // Gossip may take half a timeout to collect that majority.
         if (-detectionMillis > FailoverForecast.OVERDUE_MILLIS + timeoutMillis / 2) {
@@ -75,9 +92,11 @@ final class ClusterForecast {
         if (observers.stream().anyMatch(each -> each.line.flags().contains("fail"))) {
             return FailoverForecast.expected(Message.of("doctor.failover.cluster.in-progress"));
         }
-        return FailoverForecast.expected(configured > 0 && delays.length > 0
-                ? Message.of("doctor.failover.cluster.eta", FailoverForecast.secondsUntilPromotion(detectionMillis))
-                : Message.of("doctor.failover.cluster.after-timeout"));
+        return FailoverForecast.expected(
+                configured > 0 && delays.length > 0
+                        ? Message.of(
+                                "doctor.failover.cluster.eta", FailoverForecast.secondsUntilPromotion(detectionMillis))
+                        : Message.of("doctor.failover.cluster.after-timeout"));
     }
 
     /** What each node reports about the owner of the shard's slots. */

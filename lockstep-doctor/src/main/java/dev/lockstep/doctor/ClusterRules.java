@@ -4,9 +4,8 @@ import static dev.lockstep.doctor.Query.CLUSTER_INFO;
 import static dev.lockstep.doctor.Query.CLUSTER_NODES;
 import static dev.lockstep.doctor.Query.SETTINGS;
 
-import dev.lockstep.topology.Message;
-import java.util.function.BiFunction;
 import dev.lockstep.doctor.Rule.Reporter;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.SlotRange;
@@ -15,6 +14,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.BiFunction;
 
 /**
  * Health check rules on whether a Redis Cluster serves all slots, and its nodes agree on their owners.
@@ -61,12 +61,14 @@ final class ClusterRules {
         return facts.servers()
                 .filter(server -> allReachable)
                 .findFirst()
-                .map(server -> FixText.of(Message.of("doctor.slots.fix")).addOptIn(Message.of("doctor.slots.fix.caveat"),
-                        facts.cli()
-                                .cluster("fix "
-                                        + RedisCli.quoted(server.address().toString()))))
-                .orElse(
-                        FixText.of(Message.of("doctor.slots.start-nodes")));
+                .map(server -> FixText.of(Message.of("doctor.slots.fix"))
+                        .addOptIn(
+                                Message.of("doctor.slots.fix.caveat"),
+                                facts.cli()
+                                        .cluster("fix "
+                                                + RedisCli.quoted(
+                                                        server.address().toString()))))
+                .orElse(FixText.of(Message.of("doctor.slots.start-nodes")));
     }
 
     private static void uncoveredSlots(ObservedFacts facts, Reporter reporter) {
@@ -136,7 +138,11 @@ final class ClusterRules {
     }
 
     private static void reportSlots(
-            Map<String, BitSet> slotsByNode, BiFunction<Location, String, Message> problem, Message impact, ObservedFacts facts, Reporter reporter) {
+            Map<String, BitSet> slotsByNode,
+            BiFunction<Location, String, Message> problem,
+            Message impact,
+            ObservedFacts facts,
+            Reporter reporter) {
         facts.servers().forEach(node -> {
             BitSet slots = slotsByNode.get(node.address().toString());
             if (slots != null) {
@@ -171,7 +177,9 @@ final class ClusterRules {
             if (millis < MIN_NODE_TIMEOUT_MILLIS || millis > MAX_NODE_TIMEOUT_MILLIS) {
                 reporter.warn(
                         node.where(),
-                        millis < MIN_NODE_TIMEOUT_MILLIS ? Message.of("doctor.node-timeout.low", node.where(), millis) : Message.of("doctor.node-timeout.high", node.where(), millis),
+                        millis < MIN_NODE_TIMEOUT_MILLIS
+                                ? Message.of("doctor.node-timeout.low", node.where(), millis)
+                                : Message.of("doctor.node-timeout.high", node.where(), millis),
                         millis < MIN_NODE_TIMEOUT_MILLIS
                                 ? Message.of("doctor.node-timeout.low.risk")
                                 : Message.of("doctor.node-timeout.high.risk"),

@@ -5,10 +5,10 @@ import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
 import static dev.lockstep.doctor.Query.USERS;
 
-import dev.lockstep.topology.Message.Separator;
-import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Equipment;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Trials;
@@ -21,7 +21,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -64,7 +63,12 @@ final class ConsistencyRules {
                     .filter(successor -> logins.refusals().containsKey(successor.address()))
                     .forEach(successor -> reporter.error(
                             successor.where(),
-                            Message.of("doctor.passwords-differ", successor.where(), Message.join(Separator.SEMICOLON, logins.refusalMessages().getOrDefault(successor.address(), List.of()))),
+                            Message.of(
+                                    "doctor.passwords-differ",
+                                    successor.where(),
+                                    Message.join(
+                                            Separator.SEMICOLON,
+                                            logins.refusalMessages().getOrDefault(successor.address(), List.of()))),
                             Message.of("doctor.passwords-differ.risk"),
                             fix));
         }
@@ -100,7 +104,11 @@ final class ConsistencyRules {
                 .findFirst()
                 .map(holder -> new FixText()
                         .addOptIn(
-                                Message.of("doctor.passwords-differ.overwrite", holder.where(), Server.formatKeys(holder.keys()), Server.formatKeys(primaryKeys)),
+                                Message.of(
+                                        "doctor.passwords-differ.overwrite",
+                                        holder.where(),
+                                        Server.formatKeys(holder.keys()),
+                                        Server.formatKeys(primaryKeys)),
                                 fixText))
                 .orElse(fixText);
     }
@@ -150,8 +158,19 @@ final class ConsistencyRules {
                 reporter.warn(
                         replica.where(),
                         evicted
-                                ? Message.of("doctor.replica-lacks-keys.evicted", replica.where(), Server.formatKeys(evictions), replica.keys(), primary.keys(), primary.where())
-                                : Message.of("doctor.replica-lacks-keys", replica.where(), replica.keys(), primary.keys(), primary.where()),
+                                ? Message.of(
+                                        "doctor.replica-lacks-keys.evicted",
+                                        replica.where(),
+                                        Server.formatKeys(evictions),
+                                        replica.keys(),
+                                        primary.keys(),
+                                        primary.where())
+                                : Message.of(
+                                        "doctor.replica-lacks-keys",
+                                        replica.where(),
+                                        replica.keys(),
+                                        primary.keys(),
+                                        primary.where()),
                         Message.of("doctor.replica-lacks-keys.risk"),
                         Message.of("doctor.replica-lacks-keys.fix"));
             }
@@ -177,7 +196,11 @@ final class ConsistencyRules {
             if (!lockedOut.isEmpty()) {
                 reporter.error(
                         replica.where(),
-                        Message.of("doctor.users-differ.missing", replica.where(), primary.where(), String.join(", ", lockedOut)),
+                        Message.of(
+                                "doctor.users-differ.missing",
+                                replica.where(),
+                                primary.where(),
+                                String.join(", ", lockedOut)),
                         Message.of("doctor.users-differ.missing.risk"),
                         copyUsers(lockedOut, primary, replica));
             }
@@ -185,7 +208,11 @@ final class ConsistencyRules {
             if (!differing.isEmpty()) {
                 reporter.warn(
                         replica.where(),
-                        Message.of("doctor.users-differ.permissions", replica.where(), primary.where(), String.join(", ", differing)),
+                        Message.of(
+                                "doctor.users-differ.permissions",
+                                replica.where(),
+                                primary.where(),
+                                String.join(", ", differing)),
                         Message.of("doctor.users-differ.permissions.risk"),
                         copyUsers(differing, primary, replica));
             }
@@ -193,8 +220,7 @@ final class ConsistencyRules {
     }
 
     private static FixText copyUsers(List<String> users, Server primary, Server replica) {
-        FixText fix = new FixText()
-                .add(Message.of("doctor.users-differ.fix"));
+        FixText fix = new FixText().add(Message.of("doctor.users-differ.fix"));
         users.forEach(user -> fix.add(replica.withUserPersistStep(
                 primary.usersAndModules().copyUser(primary.cli(), user, primary.address(), replica.address()),
                 primary.usersAndModules().usersWithQuotes().stream()
@@ -209,7 +235,8 @@ final class ConsistencyRules {
             if (!missing.isEmpty()) {
                 reporter.warn(
                         replica.where(),
-                        Message.of("doctor.modules-differ", replica.where(), primary.where(), String.join(", ", missing)),
+                        Message.of(
+                                "doctor.modules-differ", replica.where(), primary.where(), String.join(", ", missing)),
                         Message.of("doctor.modules-differ.risk"),
                         Message.of("doctor.modules-differ.fix"));
             }
@@ -235,14 +262,18 @@ final class ConsistencyRules {
                     reporter.warn(
                             primary.where(),
                             Message.of("doctor.functions-differ.missing", primary.where(), name, holder.where()),
-                            impact, FixText.of(Message.of("doctor.functions-differ.load")).addCommands(copyCommand));
+                            impact,
+                            FixText.of(Message.of("doctor.functions-differ.load"))
+                                    .addCommands(copyCommand));
                 } else if (!code.equals(holder.libraries().get(name))) {
                     reporter.warn(
                             primary.where(),
                             Message.of("doctor.functions-differ.code", primary.where(), name, holder.where()),
                             impact,
-                            FixText.of(Message.of("doctor.functions-differ.choose")).addOptIn(Message.of("doctor.functions-differ.replace", primary.where()),
-                                    copyCommand + " REPLACE"));
+                            FixText.of(Message.of("doctor.functions-differ.choose"))
+                                    .addOptIn(
+                                            Message.of("doctor.functions-differ.replace", primary.where()),
+                                            copyCommand + " REPLACE"));
                 }
             }
         });
@@ -257,9 +288,14 @@ final class ConsistencyRules {
                                     < RecommendedSettings.maxMemoryBytes(largest))
                             .forEach(server -> reporter.warn(
                                     server.where(),
-                                    Message.of("doctor.memory-differs", server.where(), largest.where(), server.settings().text("maxmemory")),
+                                    Message.of(
+                                            "doctor.memory-differs",
+                                            server.where(),
+                                            largest.where(),
+                                            server.settings().text("maxmemory")),
                                     Message.of("doctor.memory-differs.risk"),
-                                    FixText.of(Message.of("doctor.memory-differs.fix")).add(new RecommendedSettings(shard).maxMemoryFix()))));
+                                    FixText.of(Message.of("doctor.memory-differs.fix"))
+                                            .add(new RecommendedSettings(shard).maxMemoryFix()))));
         }
     }
 
@@ -267,7 +303,7 @@ final class ConsistencyRules {
         for (ShardServers shard : facts.shards()) {
             RecommendedSettings targets = new RecommendedSettings(shard);
             List<String> differing = new ArrayList<>();
- FixText fix = FixText.of(Message.of("doctor.settings-differ.fix"));
+            FixText fix = FixText.of(Message.of("doctor.settings-differ.fix"));
             // The settings that affect applications but are not replicated, such as maxmemory-policy.
             for (String name : Equipment.SETTINGS) {
                 List<String> values = shard.all()
@@ -275,9 +311,8 @@ final class ConsistencyRules {
                         .distinct()
                         .sorted()
                         .toList();
-                FixText lines = name.equals(STARTUP_ONLY_SETTING)
-                        ? startupSettingFix(shard, targets)
-                        : targets.fixFor(name);
+                FixText lines =
+                        name.equals(STARTUP_ONLY_SETTING) ? startupSettingFix(shard, targets) : targets.fixFor(name);
                 if (values.size() > 1 && !lines.isEmpty()) {
                     differing.add(name + " (" + String.join(" / ", values) + ")");
                     fix.add(lines);
@@ -297,7 +332,11 @@ final class ConsistencyRules {
         return shard.all()
                 .filter(server ->
                         !server.settings().is(STARTUP_ONLY_SETTING, targets.valueFor(STARTUP_ONLY_SETTING, server)))
-                .map(server -> FixText.of(Message.of("doctor.settings-differ.at-startup", server.where(), STARTUP_ONLY_SETTING, FixText.sanitize(targets.valueFor(STARTUP_ONLY_SETTING, server)))))
+                .map(server -> FixText.of(Message.of(
+                        "doctor.settings-differ.at-startup",
+                        server.where(),
+                        STARTUP_ONLY_SETTING,
+                        FixText.sanitize(targets.valueFor(STARTUP_ONLY_SETTING, server)))))
                 .collect(FixText.joining());
     }
 }

@@ -1,9 +1,9 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message;
-import java.util.Optional;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import java.util.List;
+import java.util.Optional;
 
 /**
  * <b>Internal:</b> Examines a deployment as it is now: what a failover would lose, whether one can succeed, and what is about to break.

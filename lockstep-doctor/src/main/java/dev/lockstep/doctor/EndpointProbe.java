@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
@@ -240,10 +241,10 @@ final class EndpointProbe {
 
     private <T> T onNewConnection(NodeAddress address, Function<AdminConnection, T> action) {
         AdminConnection connection = new AdminConnection(
-                address.toString(),
+                Message.verbatim(address.toString()),
                 () -> watcher.connect(address),
                 watcher.deployment().connectTimeout().multipliedBy(2),
-                String::valueOf);
+                Message::from);
         try {
             return action.apply(connection);
         } finally {

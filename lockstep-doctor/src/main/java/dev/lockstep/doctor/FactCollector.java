@@ -1,8 +1,8 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Electorate;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SentinelView;
@@ -89,7 +89,11 @@ final class FactCollector {
         return new ObservedFacts(
                 deployment,
                 nowNanos,
-                Topology.withMessages(topology.version(), shardResults.stream().map(ShardServers::shard).toList(), topology.unkeptPromiseMessages(), topology.deniedPromises()),
+                Topology.withMessages(
+                        topology.version(),
+                        shardResults.stream().map(ShardServers::shard).toList(),
+                        topology.unkeptPromiseMessages(),
+                        topology.deniedPromises()),
                 problem,
                 shardResults,
                 sentinelResults,

@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.ProblemCause;
 import java.util.List;
 import java.util.Optional;
@@ -32,7 +32,8 @@ record FailoverForecast(Kind kind, Message advice) {
     static final long OVERDUE_MILLIS = 15_000;
 
     private static final Set<String> SHARD_CONSEQUENCES = Set.of("replica-behind", "wrong-role");
-    private static final Set<String> DEPLOYMENT_CONSEQUENCES = Set.of("sentinel-doubts", "sentinel-differs", "cluster-down", "disputed-slots");
+    private static final Set<String> DEPLOYMENT_CONSEQUENCES =
+            Set.of("sentinel-doubts", "sentinel-differs", "cluster-down", "disputed-slots");
 
     /** Empty if the shard has a primary, or if no failure detector could be queried, as without Sentinel or Cluster. */
     static Optional<FailoverForecast> of(ObservedFacts facts, ShardServers shard) {
@@ -41,25 +42,33 @@ record FailoverForecast(Kind kind, Message advice) {
             return Optional.empty();
         }
         // A primary that replies with an error is running, so the network is not to blame.
-        boolean isSilent = primary != null && (primary.node().cause().isOutOfReach() || primary.node().cause() == ProblemCause.SLOW_REPLY);
+        boolean isSilent = primary != null
+                && (primary.node().cause().isOutOfReach() || primary.node().cause() == ProblemCause.SLOW_REPLY);
         return (facts.isCluster() ? ClusterForecast.of(facts, shard) : SentinelForecast.of(facts, shard))
                 .filter(forecast -> isSilent || forecast.kind != Kind.UNDETECTED);
     }
 
     static boolean isExpected(ObservedFacts facts, ShardServers shard) {
-        return of(facts, shard).filter(forecast -> forecast.kind == Kind.EXPECTED).isPresent();
+        return of(facts, shard)
+                .filter(forecast -> forecast.kind == Kind.EXPECTED)
+                .isPresent();
     }
 
     /** Marks the findings that an expected failover will resolve, and replaces their fixes, which could interfere with it. */
     static Stream<Finding> markConsequences(ObservedFacts facts, Stream<Finding> findings) {
         List<ShardServers> outages = facts.shards().stream()
-                .filter(shard -> !shard.hasReachablePrimary() && !shard.shard().slots().isEmpty())
+                .filter(shard ->
+                        !shard.hasReachablePrimary() && !shard.shard().slots().isEmpty())
                 .toList();
-        List<String> expected = outages.stream().filter(shard -> isExpected(facts, shard)).map(ShardServers::name).toList();
+        List<String> expected = outages.stream()
+                .filter(shard -> isExpected(facts, shard))
+                .map(ShardServers::name)
+                .toList();
         if (expected.isEmpty()) {
             return findings;
         }
-        return findings.map(finding -> (SHARD_CONSEQUENCES.contains(finding.code()) && expected.contains(finding.shard()))
+        return findings.map(finding -> (SHARD_CONSEQUENCES.contains(finding.code())
+                                && expected.contains(finding.shard()))
                         || (DEPLOYMENT_CONSEQUENCES.contains(finding.code()) && expected.size() == outages.size())
                 ? finding.withFix(Message.of("doctor.failover.consequence")).awaitingFailover()
                 : finding);
@@ -87,7 +96,9 @@ record FailoverForecast(Kind kind, Message advice) {
 
     /** Present if no replica can be promoted. */
     static Optional<FailoverForecast> withoutCandidate(ShardServers shard) {
-        List<Server> reachable = shard.replicas().stream().filter(replica -> replica.node().reachable()).toList();
+        List<Server> reachable = shard.replicas().stream()
+                .filter(replica -> replica.node().reachable())
+                .toList();
         if (reachable.isEmpty()) {
             return Optional.of(new FailoverForecast(Kind.BLOCKED, Message.of("doctor.failover.no-replica")));
         }

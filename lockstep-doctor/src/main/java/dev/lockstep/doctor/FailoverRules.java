@@ -4,10 +4,10 @@ import static dev.lockstep.doctor.Query.COMMANDS;
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.HistoryGraph;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import java.util.List;
@@ -37,8 +37,7 @@ final class FailoverRules {
             Rule.ofConfig("renamed-commands", Set.of(COMMANDS), FailoverRules::renamedCommands),
             Rule.ofConfig("one-host", Set.of(), FailoverRules::oneHost));
 
-    private static final Message CHECK_ADDRESSES =
-            Message.of("doctor.unrelated.fix");
+    private static final Message CHECK_ADDRESSES = Message.of("doctor.unrelated.fix");
 
     private FailoverRules() {}
 
@@ -120,10 +119,13 @@ final class FailoverRules {
                     reporter.warn(
                             replica.where(),
                             Message.of("doctor.foreign-replica", replica.where(), info.primary()),
-                            Message.of("doctor.foreign-replica.risk", shard.where().label()),
+                            Message.of(
+                                    "doctor.foreign-replica.risk", shard.where().label()),
                             isUnrelatedSeed(facts, replica, primary)
                                     ? FixText.of(CHECK_ADDRESSES)
-                                    : FixText.of(Message.of("doctor.foreign-replica.fix", primary.where())).addOptIn(Message.of("doctor.foreign-replica.caveat", info.primary()),
+                                    : FixText.of(Message.of("doctor.foreign-replica.fix", primary.where()))
+                                            .addOptIn(
+                                                    Message.of("doctor.foreign-replica.caveat", info.primary()),
                                                     PromotionCommands.optInIfTranslated(
                                                             facts,
                                                             PromotionCommands.replicaOf(replica, primary.address())))
@@ -162,7 +164,10 @@ final class FailoverRules {
                 Server first = shard.replicas().get(0);
                 reporter.error(
                         shard.where(),
-                        Message.of("doctor.nobody-may-take-over", shard.where().label(), cluster ? "cluster-replica-no-failover yes" : "replica-priority 0"),
+                        Message.of(
+                                "doctor.nobody-may-take-over",
+                                shard.where().label(),
+                                cluster ? "cluster-replica-no-failover yes" : "replica-priority 0"),
                         Message.of("doctor.no-quorum.risk"),
                         cluster
                                 ? first.summarizedConfigSetFix("cluster-replica-no-failover", "no")
@@ -183,8 +188,7 @@ final class FailoverRules {
     }
 
     private static void replicaDropsKeys(ObservedFacts facts, Reporter reporter) {
-        Message impact =
-                Message.of("doctor.replica-drops-keys.risk");
+        Message impact = Message.of("doctor.replica-drops-keys.risk");
         for (Server server : possibleReplicas(facts).toList()) {
             if (server.settings().is("replica-ignore-maxmemory", "no")) {
                 FixText fix = server.summarizedConfigSetFix("replica-ignore-maxmemory", "yes");
@@ -227,7 +231,10 @@ final class FailoverRules {
                 .filter(server -> !server.unknownCommands().isEmpty())
                 .forEach(server -> reporter.warn(
                         server.where(),
-                        Message.of("doctor.renamed-commands", server.where(), String.join(", ", new TreeSet<>(server.unknownCommands()))),
+                        Message.of(
+                                "doctor.renamed-commands",
+                                server.where(),
+                                String.join(", ", new TreeSet<>(server.unknownCommands()))),
                         Message.of("doctor.renamed-commands.risk"),
                         Message.of("doctor.renamed-commands.fix")));
     }

@@ -1,14 +1,13 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.ShellText;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collector;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**

@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.ReplicationInfo.AttachedReplica;
@@ -62,8 +62,6 @@ public record HiddenReplica(
 
     /** As {@link #explanation}, for translation. */
     public Message explanationMessage() {
-        return listed == null
-                ? Message.of("doctor.hidden.unlisted")
-                : Message.of("doctor.hidden.in-sync");
+        return listed == null ? Message.of("doctor.hidden.unlisted") : Message.of("doctor.hidden.in-sync");
     }
 }

@@ -20,36 +20,19 @@ record KnownBug(
         boolean affectsSentinels,
         Message description) {
 
-    private static final Message AOF_TRUNCATION_TEXT =
-            Message.of("doctor.known-bug.aof-truncation");
+    private static final Message AOF_TRUNCATION_TEXT = Message.of("doctor.known-bug.aof-truncation");
 
-    private static final Message AOF_SKIPPED_COMMANDS_TEXT =
-            Message.of("doctor.known-bug.aof-skipped");
+    private static final Message AOF_SKIPPED_COMMANDS_TEXT = Message.of("doctor.known-bug.aof-skipped");
     private static final Message STALLED_CONNECTIONS_TEXT = Message.of("doctor.known-bug.stall");
 
     static final List<KnownBug> ALL = List.of(
-            redis(
-                    "6.2.4",
-                    enabled("repl-diskless-sync"),
-                    Message.of("doctor.known-bug.diskless-crash")),
+            redis("6.2.4", enabled("repl-diskless-sync"), Message.of("doctor.known-bug.diskless-crash")),
             redis("6.2.6", KnownBug::replicates, Message.of("doctor.known-bug.pause-offset")),
             ofSentinels("redis", "6.2.7", Message.of("doctor.known-bug.election")),
-            redis(
-                    "7.0.1",
-                    KnownBug::replicates,
-                    Message.of("doctor.known-bug.rewrite")),
-            redis(
-                    "7.0.5",
-                    KnownBug::isClustered,
-                    Message.of("doctor.known-bug.self-replication")),
-            redis(
-                    "7.0.10",
-                    KnownBug::replicates,
-                    Message.of("doctor.known-bug.psync-loop")),
-            redis(
-                    "7.0.13",
-                    KnownBug::isClustered,
-                    Message.of("doctor.known-bug.slot-reverts")),
+            redis("7.0.1", KnownBug::replicates, Message.of("doctor.known-bug.rewrite")),
+            redis("7.0.5", KnownBug::isClustered, Message.of("doctor.known-bug.self-replication")),
+            redis("7.0.10", KnownBug::replicates, Message.of("doctor.known-bug.psync-loop")),
+            redis("7.0.13", KnownBug::isClustered, Message.of("doctor.known-bug.slot-reverts")),
             redis("7.2.3", KnownBug::replicates, Message.of("doctor.known-bug.open-files")),
             redis("7.2.6", KnownBug::isClustered, Message.of("doctor.known-bug.cluster-crash")),
             redis("8.2.7", KnownBug::replicates, STALLED_CONNECTIONS_TEXT),
@@ -57,18 +40,12 @@ record KnownBug(
             redis("8.6.4", KnownBug::replicates, STALLED_CONNECTIONS_TEXT),
             rareInValkey("8.0.11", enabled("appendonly"), AOF_TRUNCATION_TEXT),
             rareInValkey("8.0.11", enabled("appendonly"), AOF_SKIPPED_COMMANDS_TEXT),
-            rareInValkey(
-                    "8.1.2",
-                    KnownBug::replicates,
-                    Message.of("doctor.known-bug.pause-ignored")),
+            rareInValkey("8.1.2", KnownBug::replicates, Message.of("doctor.known-bug.pause-ignored")),
             rareInValkey("8.1.10", enabled("appendonly"), AOF_TRUNCATION_TEXT),
             rareInValkey("8.1.10", enabled("appendonly"), AOF_SKIPPED_COMMANDS_TEXT),
             rareInValkey("9.0.6", enabled("appendonly"), AOF_TRUNCATION_TEXT),
             rareInValkey("9.0.6", enabled("appendonly"), AOF_SKIPPED_COMMANDS_TEXT),
-            rareInValkey(
-                    "9.1.1",
-                    enabled("dual-channel-replication-enabled"),
-                    Message.of("doctor.known-bug.hash-ttl")),
+            rareInValkey("9.1.1", enabled("dual-channel-replication-enabled"), Message.of("doctor.known-bug.hash-ttl")),
             ofSentinels("valkey", "9.1.1", Message.of("doctor.known-bug.sentinel-crash")),
             ofSentinels("valkey", "9.0.1", Message.of("doctor.known-bug.failover-permission")),
             new KnownBug(

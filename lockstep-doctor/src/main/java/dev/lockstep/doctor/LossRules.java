@@ -3,10 +3,10 @@ package dev.lockstep.doctor;
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
 
-import dev.lockstep.topology.Message.Separator;
-import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
@@ -62,7 +62,8 @@ final class LossRules {
             for (ReplicationInfo.AttachedReplica replica : primary.onlineReplicas()) {
                 long lagBytes = Math.max(0, offset - replica.offset());
                 long ackAgeSeconds = Math.max(0, replica.lagSeconds());
-                replicas.add(Message.of("doctor.loss-now", replica.address(), Server.formatBytes(lagBytes), ackAgeSeconds));
+                replicas.add(
+                        Message.of("doctor.loss-now", replica.address(), Server.formatBytes(lagBytes), ackAgeSeconds));
                 minLagBytes = Math.min(minLagBytes, lagBytes);
                 minAckAgeSeconds = Math.min(minAckAgeSeconds, ackAgeSeconds);
             }
@@ -100,8 +101,10 @@ final class LossRules {
                                     "REPLICAOF "
                                             + RedisCli.quoted(primary.address().host()) + " "
                                             + primary.address().port());
-            FixText fix = FixText.of(Message.of("doctor.no-replica.fix")).addOptIn(Message.of("doctor.no-replica.attach"),
-                    PromotionCommands.optInIfTranslated(facts, FixText.ofCommands(line)));
+            FixText fix = FixText.of(Message.of("doctor.no-replica.fix"))
+                    .addOptIn(
+                            Message.of("doctor.no-replica.attach"),
+                            PromotionCommands.optInIfTranslated(facts, FixText.ofCommands(line)));
             reporter.add(standalone ? Severity.NOTE : Severity.WARN, primary.where(), observed, impact, fix);
         }
     }
@@ -118,7 +121,10 @@ final class LossRules {
         if (info.syncInProgress()) {
             reporter.warn(
                     replica.where(),
-                    Message.join(Separator.SEMICOLON, Message.of("doctor.replica-behind.resync", replica.where()), describeFailingFullSyncs(shard, replica)),
+                    Message.join(
+                            Separator.SEMICOLON,
+                            Message.of("doctor.replica-behind.resync", replica.where()),
+                            describeFailingFullSyncs(shard, replica)),
                     Message.of("doctor.replica-behind.resync.risk"),
                     Message.of("doctor.replica-behind.resync.fix"));
             return;
@@ -129,7 +135,7 @@ final class LossRules {
         reporter.warn(
                 replica.where(),
                 Message.join(Separator.SEMICOLON, linkDown, describeFailingFullSyncs(shard, replica)),
-Message.of("doctor.replica-behind.risk"),
+                Message.of("doctor.replica-behind.risk"),
                 Message.of("doctor.replica-behind.fix", info.primary()));
     }
 
@@ -143,7 +149,8 @@ Message.of("doctor.replica-behind.risk"),
         boolean hasAcknowledgedNothing = primaryInfo.replicas().stream()
                 .anyMatch(attached -> attached.address().equals(replica.address()) && attached.offset() == 0);
         return hasAcknowledgedNothing && shard.hasRepeatedFullSyncs()
-                ? Message.of("doctor.replica-behind.repeated", shard.fullSyncs()) : Message.EMPTY;
+                ? Message.of("doctor.replica-behind.repeated", shard.fullSyncs())
+                : Message.EMPTY;
     }
 
     private static void emptyRestart(ObservedFacts facts, Reporter reporter) {
@@ -154,10 +161,12 @@ Message.of("doctor.replica-behind.risk"),
                     // Process ID 1 indicates a container, which is usually restarted automatically.
                     boolean autoRestarted = primary.info().is("process_id", "1")
                             || !(supervisor.isEmpty() || supervisor.equals("no") || supervisor.equals("unknown"));
-                    Message observed = autoRestarted ? Message.of("doctor.empty-restart.supervised", primary.where()) : Message.of("doctor.empty-restart", primary.where());
+                    Message observed = autoRestarted
+                            ? Message.of("doctor.empty-restart.supervised", primary.where())
+                            : Message.of("doctor.empty-restart", primary.where());
                     Message impact = Message.of("doctor.empty-restart.risk");
-                    FixText fix = FixText.of(
-                                    Message.of("doctor.empty-restart.fix")).add(Message.of("doctor.empty-restart.details"))
+                    FixText fix = FixText.of(Message.of("doctor.empty-restart.fix"))
+                            .add(Message.of("doctor.empty-restart.details"))
                             .add(facts.recommendedSettings(primary).fixFor(RecommendedSettings.APPENDONLY));
                     reporter.add(
                             autoRestarted ? Severity.ERROR : Severity.WARN, primary.where(), observed, impact, fix);
@@ -172,8 +181,10 @@ Message.of("doctor.replica-behind.risk"),
                         primary.where(),
                         Message.of("doctor.no-fence", primary.where()),
                         Message.of("doctor.no-fence.risk"),
-                        FixText.of(Message.of("doctor.no-fence.fix")).addOptIn(Message.of("doctor.no-fence.set"),
-                                primary.configSetFix(RecommendedSettings.MIN_REPLICAS_TO_WRITE, "1"))));
+                        FixText.of(Message.of("doctor.no-fence.fix"))
+                                .addOptIn(
+                                        Message.of("doctor.no-fence.set"),
+                                        primary.configSetFix(RecommendedSettings.MIN_REPLICAS_TO_WRITE, "1"))));
     }
 
     private static void backlogSmall(ObservedFacts facts, Reporter reporter) {
@@ -185,8 +196,13 @@ Message.of("doctor.replica-behind.risk"),
                 reporter.add(
                         serious ? Severity.WARN : Severity.NOTE,
                         primary.where(),
-                        Message.of("doctor.backlog-small", primary.where(), Server.formatBytes(backlogBytes), Server.formatBytes(primary.writeBytesPerSecond())),
-                        Message.of("doctor.backlog-small.risk", backlogBytes / Math.max(1, primary.writeBytesPerSecond())),
+                        Message.of(
+                                "doctor.backlog-small",
+                                primary.where(),
+                                Server.formatBytes(backlogBytes),
+                                Server.formatBytes(primary.writeBytesPerSecond())),
+                        Message.of(
+                                "doctor.backlog-small.risk", backlogBytes / Math.max(1, primary.writeBytesPerSecond())),
                         largerBacklogFix(primary, backlogBytes, 2 * ABSENCE_SECONDS * primary.writeBytesPerSecond()));
             }
         });
@@ -199,7 +215,8 @@ Message.of("doctor.replica-behind.risk"),
         Message caveat = limit == Long.MAX_VALUE
                 ? Message.of("doctor.backlog-small.memory", Server.formatBytes(wantedBytes))
                 : Message.of("doctor.backlog-small.maxmemory", Server.formatBytes(wantedBytes - currentBytes));
-        return FixText.of(Message.of("doctor.backlog-small.fix", Server.megabytes(wantedBytes))).addOptIn(caveat, larger);
+        return FixText.of(Message.of("doctor.backlog-small.fix", Server.megabytes(wantedBytes)))
+                .addOptIn(caveat, larger);
     }
 
     private static void replicaBufferSmall(ObservedFacts facts, Reporter reporter) {
@@ -215,12 +232,20 @@ Message.of("doctor.replica-behind.risk"),
                 long wantedBytes = 4 * ABSENCE_SECONDS * primary.writeBytesPerSecond();
                 reporter.warn(
                         primary.where(),
-                        Message.of("doctor.replica-buffer-small", primary.where(), Server.formatBytes(bytes), Server.formatBytes(primary.writeBytesPerSecond())),
-                        Message.of("doctor.replica-buffer-small.risk", bytes / Math.max(1, primary.writeBytesPerSecond())),
-                        FixText.of(Message.of("doctor.replica-buffer-small.fix", Server.megabytes(wantedBytes))).addOptIn(Message.of("doctor.replica-buffer-small.memory", Server.formatBytes(wantedBytes)),
-                                primary.configSetFix(
-                                        "client-output-buffer-limit",
-                                        "replica " + Server.megabytes(wantedBytes) + " 0 0")));
+                        Message.of(
+                                "doctor.replica-buffer-small",
+                                primary.where(),
+                                Server.formatBytes(bytes),
+                                Server.formatBytes(primary.writeBytesPerSecond())),
+                        Message.of(
+                                "doctor.replica-buffer-small.risk", bytes / Math.max(1, primary.writeBytesPerSecond())),
+                        FixText.of(Message.of("doctor.replica-buffer-small.fix", Server.megabytes(wantedBytes)))
+                                .addOptIn(
+                                        Message.of(
+                                                "doctor.replica-buffer-small.memory", Server.formatBytes(wantedBytes)),
+                                        primary.configSetFix(
+                                                "client-output-buffer-limit",
+                                                "replica " + Server.megabytes(wantedBytes) + " 0 0")));
             }
         });
     }
@@ -247,7 +272,12 @@ Message.of("doctor.replica-behind.risk"),
         if (timeoutSeconds <= pingPeriodSeconds) {
             reporter.error(
                     server.where(),
-                    Message.of("doctor.replication-timeout-short", server.where(), timeoutSeconds, slowest.where(), pingPeriodSeconds),
+                    Message.of(
+                            "doctor.replication-timeout-short",
+                            server.where(),
+                            timeoutSeconds,
+                            slowest.where(),
+                            pingPeriodSeconds),
                     Message.of("doctor.replication-timeout-short.risk"),
                     server.summarizedConfigSetFix("repl-timeout", String.valueOf(Math.max(60, 3 * pingPeriodSeconds))));
         }

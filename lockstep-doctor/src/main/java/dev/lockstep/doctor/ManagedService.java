@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.Promise;
 import java.util.List;
@@ -13,8 +13,6 @@ final class ManagedService {
     /** The rules that do not apply: a provider places, restarts, promotes and patches servers in ways that their replies do not show. */
     static final Set<String> PROVIDER_RULES =
             Set.of("few-primaries", "one-host", "empty-restart", "no-fence", "known-bug");
-
-    
 
     private ManagedService() {}
 

@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Message;
+
 /**
  * <b>Internal:</b> A health check rule that could not be evaluated for a server.
  *

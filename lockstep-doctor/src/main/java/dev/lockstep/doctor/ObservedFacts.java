@@ -1,8 +1,8 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Electorate;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.Topology;

@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
@@ -29,9 +29,7 @@ final class OutageFixes {
             return Optional.of(new FixText()
                     .add(Message.of("doctor.busy.fix", kill))
                     .addCommands(server.cliCommand(kill))
-                    .addOptIn(
-                            Message.of("doctor.busy.shutdown"),
-                            server.cliCommand("SHUTDOWN NOSAVE")));
+                    .addOptIn(Message.of("doctor.busy.shutdown"), server.cliCommand("SHUTDOWN NOSAVE")));
         }
         return server.node().cause() == ProblemCause.MAX_CLIENTS
                 ? Optional.of(forMaxClients(server))
@@ -40,7 +38,8 @@ final class OutageFixes {
 
     static FixText forMaxClients(Server server) {
         return new FixText()
-                .add(Message.of("doctor.no-free-connection.fix", server.address().port()))
+                .add(Message.of(
+                        "doctor.no-free-connection.fix", server.address().port()))
                 .addOptIn(
                         Message.of("doctor.no-free-connection.double"),
                         "for i in $(seq 60); do n=$(" + server.cliCommand("CONFIG GET maxclients")
@@ -54,16 +53,19 @@ final class OutageFixes {
         if (shard.hasReachablePrimary()) {
             return Optional.empty();
         }
-        return Optional.ofNullable(shard.primary()).flatMap(OutageFixes::forRunningServer).or(() -> {
-            Optional<FailoverForecast> forecast = FailoverForecast.of(facts, shard);
-            Optional<FixText> advice = forecast.map(each -> FixText.of(each.advice()));
-            if (forecast.filter(each -> !each.needsOperator()).isPresent()) {
-                return advice;
-            }
-            return manualSteps(facts, shard)
-                    .map(steps -> advice.orElseGet(() -> FixText.of(Message.of("doctor.outage.decide"))).add(steps))
-                    .or(() -> advice);
-        });
+        return Optional.ofNullable(shard.primary())
+                .flatMap(OutageFixes::forRunningServer)
+                .or(() -> {
+                    Optional<FailoverForecast> forecast = FailoverForecast.of(facts, shard);
+                    Optional<FixText> advice = forecast.map(each -> FixText.of(each.advice()));
+                    if (forecast.filter(each -> !each.needsOperator()).isPresent()) {
+                        return advice;
+                    }
+                    return manualSteps(facts, shard)
+                            .map(steps -> advice.orElseGet(() -> FixText.of(Message.of("doctor.outage.decide")))
+                                    .add(steps))
+                            .or(() -> advice);
+                });
     }
 
     private static Optional<FixText> manualSteps(ObservedFacts facts, ShardServers shard) {
@@ -73,11 +75,14 @@ final class OutageFixes {
                 .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
                 .toList();
         // A server that rejects this user's login, or its address, may well serve others.
-        if (primary == null || !primary.node().cause().mayBeDead() || replicas.stream().anyMatch(Server::isPrimary)) {
+        if (primary == null
+                || !primary.node().cause().mayBeDead()
+                || replicas.stream().anyMatch(Server::isPrimary)) {
             return Optional.empty();
         }
         return replicas.stream()
-                .max(Comparator.comparing((Server replica) -> replica.keys() > 0).thenComparingLong(OutageFixes::offset))
+                .max(Comparator.comparing((Server replica) -> replica.keys() > 0)
+                        .thenComparingLong(OutageFixes::offset))
                 .map(best -> restartOrPromote(facts, primary, best, replicas));
     }
 
@@ -99,7 +104,9 @@ final class OutageFixes {
             return fix.addOptIn(Message.of("doctor.outage.force"), failoverCommand(facts, failoverSentinel.get()));
         }
         ReplicationInfo info = best.node().info();
-        Message linkDown = info == null || info.linkDownSeconds() < 0 ? Message.EMPTY : Message.of("doctor.outage.link-down", info.linkDownSeconds());
+        Message linkDown = info == null || info.linkDownSeconds() < 0
+                ? Message.EMPTY
+                : Message.of("doctor.outage.link-down", info.linkDownSeconds());
         return fix.addOptIn(
                 Message.join(Separator.SEMICOLON, Message.of("doctor.outage.promote", best.where()), linkDown),
                 promoteCommands(facts, best, replicas));
@@ -131,7 +138,8 @@ final class OutageFixes {
                     .filter(primary -> primary != null && primary.node().reachable())
                     .count();
             // FORCE needs the votes of a majority of the primaries; TAKEOVER does not.
-            return FixText.ofCommands(best.cliCommand("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER")));
+            return FixText.ofCommands(
+                    best.cliCommand("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER")));
         }
         FixText lines = new FixText()
                 .add(best.withPersistStep(best.cliCommand("REPLICAOF NO ONE")))

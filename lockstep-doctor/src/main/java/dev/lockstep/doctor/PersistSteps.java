@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.ShellText;
 
 /**
@@ -11,7 +11,6 @@ import dev.lockstep.topology.ShellText;
  */
 final class PersistSteps {
 
-    
     private static final String REWRITE = "CONFIG REWRITE";
 
     /** The instructions for one server. {@code waitsForAof}: its append-only file must be complete before its configuration is saved. */
@@ -45,7 +44,8 @@ final class PersistSteps {
                         : Message.of("doctor.persist.edit", server.where()),
                 Message.of("doctor.persist.rewrite"));
         String command = (aofRewritePending ? waitForAofCommand(server) + " && " : "") + server.cliCommand(REWRITE);
-        return Message.join(Separator.LINE, Message.of("doctor.fix.caveat", advice), Message.verbatim(ShellText.decision(command)));
+        return Message.join(
+                Separator.LINE, Message.of("doctor.fix.caveat", advice), Message.verbatim(ShellText.decision(command)));
     }
 
     /**

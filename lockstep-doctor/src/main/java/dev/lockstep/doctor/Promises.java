@@ -37,6 +37,8 @@ public final class Promises {
             return List.of();
         }
         Message description = Promise.describeMessage(unkept);
-        return description.contains("topology.guarantee.client-forbidden") ? List.of(description, OTHER_USER) : List.of(description);
+        return description.contains("topology.guarantee.client-forbidden")
+                ? List.of(description, OTHER_USER)
+                : List.of(description);
     }
 }

@@ -10,18 +10,13 @@ import java.util.stream.Collectors;
 /** Builds the shell commands with which an operator promotes a server by hand. It runs nothing. */
 final class PromotionCommands {
 
-    static final Message PERSIST_ROLES_ADVICE =
-            Message.of("doctor.roles.persist");
+    static final Message PERSIST_ROLES_ADVICE = Message.of("doctor.roles.persist");
 
     private PromotionCommands() {}
 
     /** Comments the commands out if the URI translates addresses, since the servers may not reach the addresses in them. */
     static FixText optInIfTranslated(ObservedFacts facts, FixText lines) {
-        return !facts.isTranslated()
-                ? lines
-                : FixText.ofOptIn(
-                        Message.of("doctor.roles.translated"),
-                        lines);
+        return !facts.isTranslated() ? lines : FixText.ofOptIn(Message.of("doctor.roles.translated"), lines);
     }
 
     /** The command that makes a server a replica, which replaces its data. */

@@ -11,8 +11,7 @@ record RecommendedSettings(ShardServers shard) {
 
     static final String MIN_REPLICAS_TO_WRITE = "min-replicas-to-write";
     static final String APPENDONLY = "appendonly";
-    static final Message MIN_REPLICAS_CAVEAT =
-            Message.of("doctor.setting.min-replicas");
+    static final Message MIN_REPLICAS_CAVEAT = Message.of("doctor.setting.min-replicas");
 
     /**
      * The settings whose commands are opt-in (printed commented out), each with its caveat. This includes appendonly: unless the change is

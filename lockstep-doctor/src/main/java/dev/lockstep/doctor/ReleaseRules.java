@@ -3,9 +3,9 @@ package dev.lockstep.doctor;
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
 
-import dev.lockstep.topology.Message.Separator;
-import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.internal.ServerVersion;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -13,7 +13,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -102,7 +101,10 @@ final class ReleaseRules {
                             .max(Comparator.naturalOrder())
                             .orElse(Severity.NOTE),
                     where.size() == 1 ? where.iterator().next() : Location.DEPLOYMENT,
-                    Message.of("doctor.known-bug", name(release), where.stream().map(Location::label).collect(Message.joining(Separator.COMMA))),
+                    Message.of(
+                            "doctor.known-bug",
+                            name(release),
+                            where.stream().map(Location::label).collect(Message.joining(Separator.COMMA))),
                     releaseBugs.stream().map(KnownBug::description).collect(Message.joining(Separator.PERIOD)),
                     FixText.of(Message.of("doctor.known-bug.fix", name(fixedIn))));
         });

@@ -32,7 +32,8 @@ public record Report(
                 .filter(each -> !each.hasAllFailed())
                 .count();
         List<Finding> withAdminCommands = findings.stream()
-                .map(finding -> finding.withFix(AccessLevel.withAdminUser(facts, finding.text().fix())))
+                .map(finding -> finding.withFix(
+                        AccessLevel.withAdminUser(facts, finding.text().fix())))
                 .toList();
         return new Report(
                 given.toString(),

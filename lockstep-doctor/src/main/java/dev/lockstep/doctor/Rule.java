@@ -82,9 +82,12 @@ record Rule(
         // Adds what needs two samples, such as write rates.
         ObservedFacts compared = facts.comparedWith(before);
         List<Finding> earlier = evaluate(stateRules(), before);
-        return worstFirst(facts, rules.stream().flatMap(rule -> rule.evaluate(compared).stream()
-                        .filter(finding -> !rule.isStateRule
-                                || earlier.stream().anyMatch(other -> isSameProblem(other, finding)))));
+        return worstFirst(
+                facts,
+                rules.stream()
+                        .flatMap(rule -> rule.evaluate(compared).stream()
+                                .filter(finding -> !rule.isStateRule
+                                        || earlier.stream().anyMatch(other -> isSameProblem(other, finding)))));
     }
 
     private static boolean isSameProblem(Finding earlier, Finding current) {
@@ -95,7 +98,8 @@ record Rule(
     }
 
     private static List<Finding> worstFirst(ObservedFacts facts, Stream<Finding> findings) {
-        return FailoverForecast.markConsequences(facts, findings).sorted(Comparator.comparing(Finding::severity).reversed())
+        return FailoverForecast.markConsequences(facts, findings)
+                .sorted(Comparator.comparing(Finding::severity).reversed())
                 .toList();
     }
 

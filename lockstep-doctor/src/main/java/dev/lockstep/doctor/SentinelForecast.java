@@ -25,21 +25,33 @@ final class SentinelForecast {
         // The sentinels do not adopt a replica that was promoted by hand.
         Optional<Server> promoted = shard.replicas().stream()
                 .filter(replica -> replica.isPrimary() && replica.info().is("loading", "0"))
-                .filter(replica -> inProgress || (shard.primary() != null && sentinels.stream().anyMatch(sentinel -> replica.address().equals(sentinel.namedPrimary()))))
+                .filter(replica -> inProgress
+                        || (shard.primary() != null
+                                && sentinels.stream()
+                                        .anyMatch(sentinel -> replica.address().equals(sentinel.namedPrimary()))))
                 .findFirst();
         if (promoted.isPresent()) {
             return promoted.map(FailoverForecast::promoted);
         }
-        long quorum = sentinels.stream().mapToLong(sentinel -> sentinel.masterFields().number("quorum", 1)).min().orElseThrow();
+        long quorum = sentinels.stream()
+                .mapToLong(sentinel -> sentinel.masterFields().number("quorum", 1))
+                .min()
+                .orElseThrow();
         int votes = (int) Math.max(1, Math.min(quorum, sentinels.size()));
-        if (!inProgress && sentinels.stream().filter(SentinelForecast::missesPrimary).count() < votes) {
-            return Optional.of(new FailoverForecast(FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.sentinel.undetected")));
+        if (!inProgress
+                && sentinels.stream().filter(SentinelForecast::missesPrimary).count() < votes) {
+            return Optional.of(new FailoverForecast(
+                    FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.sentinel.undetected")));
         }
         if (sentinels.stream().noneMatch(sentinel -> sentinel.quorumError().isEmpty())) {
             return Optional.of(FailoverForecast.impossible(Message.of("doctor.failover.sentinel.no-quorum")));
         }
-        long detectionMillis = sentinels.stream().mapToLong(SentinelForecast::millisUntilDown).sorted().toArray()[votes - 1];
-        return FailoverForecast.withoutCandidate(shard).or(() -> Optional.of(timed(facts, inProgress, detectionMillis)));
+        long detectionMillis = sentinels.stream()
+                .mapToLong(SentinelForecast::millisUntilDown)
+                .sorted()
+                .toArray()[votes - 1];
+        return FailoverForecast.withoutCandidate(shard)
+                .or(() -> Optional.of(timed(facts, inProgress, detectionMillis)));
     }
 
     private static FailoverForecast timed(ObservedFacts facts, boolean inProgress, long detectionMillis) {
@@ -51,13 +63,19 @@ final class SentinelForecast {
         }
         long seconds = FailoverForecast.secondsUntilPromotion(detectionMillis);
         // CKQUORUM counts a sentinel that has died with the primary until down-after-milliseconds has passed.
-        return FailoverForecast.expected(facts.electorate().hasMajority()
-                ? Message.of("doctor.failover.sentinel.eta", seconds)
-                : Message.of("doctor.failover.sentinel.eta-if-majority", seconds, facts.electorate().countMessage()));
+        return FailoverForecast.expected(
+                facts.electorate().hasMajority()
+                        ? Message.of("doctor.failover.sentinel.eta", seconds)
+                        : Message.of(
+                                "doctor.failover.sentinel.eta-if-majority",
+                                seconds,
+                                facts.electorate().countMessage()));
     }
 
     private static boolean missesPrimary(Sentinel sentinel) {
-        return hasFlag(sentinel, "s_down") || hasFlag(sentinel, "disconnected") || silenceMillis(sentinel) > IN_FLIGHT_MILLIS;
+        return hasFlag(sentinel, "s_down")
+                || hasFlag(sentinel, "disconnected")
+                || silenceMillis(sentinel) > IN_FLIGHT_MILLIS;
     }
 
     /** The time until the sentinel flags the primary as down; negative if it has. */
@@ -74,7 +92,9 @@ final class SentinelForecast {
     /** As Sentinel counts it: since the oldest unanswered ping, or without a connection since the last valid reply. */
     private static long silenceMillis(Sentinel sentinel) {
         long unanswered = sentinel.masterFields().number("last-ping-sent", 0);
-        return unanswered == 0 && hasFlag(sentinel, "disconnected") ? sentinel.masterFields().number("last-ok-ping-reply", 0) : unanswered;
+        return unanswered == 0 && hasFlag(sentinel, "disconnected")
+                ? sentinel.masterFields().number("last-ok-ping-reply", 0)
+                : unanswered;
     }
 
     private static boolean hasFlag(Sentinel sentinel, String flag) {

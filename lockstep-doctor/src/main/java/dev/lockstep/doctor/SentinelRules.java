@@ -4,9 +4,9 @@ import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SENTINEL_CKQUORUM;
 import static dev.lockstep.doctor.Query.SENTINEL_MASTER;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Electorate;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
@@ -119,7 +119,8 @@ final class SentinelRules {
                     .findFirst()
                     .ifPresent(sentinel -> reporter.error(
                             Location.SENTINELS,
-                            Message.of("doctor.no-quorum", sentinel.quorumError().replaceFirst("\\.$", "")),
+                            Message.of(
+                                    "doctor.no-quorum", sentinel.quorumError().replaceFirst("\\.$", "")),
                             Message.of("doctor.no-quorum.risk"),
                             missingSentinelsFix(facts)));
         }
@@ -130,7 +131,10 @@ final class SentinelRules {
                 .filter(sentinel -> !sentinel.view().reachable())
                 .forEach(sentinel -> reporter.warn(
                         sentinel.where(),
-AvailabilityRules.describeUnreachable(sentinel.where().label(), sentinel.view().wasProbed(), sentinel.view().problemMessage()),
+                        AvailabilityRules.describeUnreachable(
+                                sentinel.where().label(),
+                                sentinel.view().wasProbed(),
+                                sentinel.view().problemMessage()),
                         Message.of("doctor.sentinel-down.risk"),
                         Message.of("doctor.sentinel-down.fix")));
     }
@@ -145,7 +149,10 @@ AvailabilityRules.describeUnreachable(sentinel.where().label(), sentinel.view().
                             && !sentinel.namedPrimary().equals(primary.address()))
                     .forEach(sentinel -> reporter.warn(
                             sentinel.where(),
-                            Message.of("doctor.sentinel-differs", sentinel.address(), sentinel.view().primary()),
+                            Message.of(
+                                    "doctor.sentinel-differs",
+                                    sentinel.address(),
+                                    sentinel.view().primary()),
                             Message.of("doctor.sentinel-differs.risk"),
                             Message.of("doctor.sentinel-differs.fix")));
         }
@@ -158,7 +165,10 @@ AvailabilityRules.describeUnreachable(sentinel.where().label(), sentinel.view().
                         sentinel.view().reachable() && sentinel.view().flags().contains("_down"))
                 .forEach(sentinel -> reporter.warn(
                         sentinel.where(),
-                        Message.of("doctor.sentinel-doubts", sentinel.address(), sentinel.view().flags().replaceFirst("\\bmaster,|,master\\b", "")),
+                        Message.of(
+                                "doctor.sentinel-doubts",
+                                sentinel.address(),
+                                sentinel.view().flags().replaceFirst("\\bmaster,|,master\\b", "")),
                         Message.of("doctor.sentinel-doubts.risk"),
                         Message.of("doctor.sentinel-doubts.fix")));
     }
@@ -185,7 +195,9 @@ AvailabilityRules.describeUnreachable(sentinel.where().label(), sentinel.view().
                         sentinel.where(),
                         Message.of("doctor.sentinel-cannot-vote", sentinel.address(), user),
                         Message.of("doctor.sentinel-cannot-vote.risk"),
-                        FixText.of(Message.of("doctor.sentinel-cannot-vote.fix")).addCommands(facts.cli().atSentinel(sentinel.address(), grant) + " && " + facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG")));
+                        FixText.of(Message.of("doctor.sentinel-cannot-vote.fix"))
+                                .addCommands(facts.cli().atSentinel(sentinel.address(), grant) + " && "
+                                        + facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG")));
             }
         }
     }
@@ -203,8 +215,8 @@ AvailabilityRules.describeUnreachable(sentinel.where().label(), sentinel.view().
                     Location.SENTINELS,
                     Message.of("doctor.sentinel-file"),
                     Message.of("doctor.sentinel-file.risk"),
-                    FixText.of(Message.of("doctor.sentinel-file.fix")).addOptIn(Message.of("doctor.sentinel-file.flush"),
-                            lines));
+                    FixText.of(Message.of("doctor.sentinel-file.fix"))
+                            .addOptIn(Message.of("doctor.sentinel-file.flush"), lines));
         }
     }
 
@@ -232,7 +244,12 @@ AvailabilityRules.describeUnreachable(sentinel.where().label(), sentinel.view().
                         Location.SENTINELS,
                         Message.of("doctor.sentinel-settings-differ", name, String.join(", ", different)),
                         Message.of("doctor.sentinel-settings-differ.risk"),
-                        FixText.of(Message.of("doctor.sentinel-settings-differ.fix", name, recommended)).addCommands(facts.sentinels().stream().filter(sentinel -> !sentinel.masterFields().is(name, recommended)).map(sentinel -> sentinel.setCommand(name, recommended)).collect(Collectors.joining("\n"))));
+                        FixText.of(Message.of("doctor.sentinel-settings-differ.fix", name, recommended))
+                                .addCommands(facts.sentinels().stream()
+                                        .filter(sentinel ->
+                                                !sentinel.masterFields().is(name, recommended))
+                                        .map(sentinel -> sentinel.setCommand(name, recommended))
+                                        .collect(Collectors.joining("\n"))));
             }
         }
     }
@@ -252,16 +269,19 @@ AvailabilityRules.describeUnreachable(sentinel.where().label(), sentinel.view().
         for (Sentinel sentinel : facts.sentinels()) {
             long millis = sentinel.masterFields().number(DOWN_AFTER, RECOMMENDED_DOWN_AFTER_MILLIS);
             String recommended = recommendedValue(facts, DOWN_AFTER);
-            FixText fix = FixText.of(Message.of("doctor.fix.set", DOWN_AFTER, recommended)).addCommands(sentinel.setCommand(DOWN_AFTER, recommended));
+            FixText fix = FixText.of(Message.of("doctor.fix.set", DOWN_AFTER, recommended))
+                    .addCommands(sentinel.setCommand(DOWN_AFTER, recommended));
             if (millis > MAX_DOWN_AFTER_MILLIS) {
                 reporter.warn(
                         sentinel.where(),
-                        Message.of("doctor.down-after.high", sentinel.address(), millis), Message.of("doctor.down-after.high.risk"),
+                        Message.of("doctor.down-after.high", sentinel.address(), millis),
+                        Message.of("doctor.down-after.high.risk"),
                         fix);
             } else if (millis <= SLOW_TO_CONNECT_MILLIS) {
                 reporter.warn(
                         sentinel.where(),
-                        Message.of("doctor.down-after.low", sentinel.address(), millis), Message.of("doctor.down-after.low.risk"),
+                        Message.of("doctor.down-after.low", sentinel.address(), millis),
+                        Message.of("doctor.down-after.low.risk"),
                         fix);
             }
         }
@@ -284,8 +304,14 @@ AvailabilityRules.describeUnreachable(sentinel.where().label(), sentinel.view().
                         && new NodeAddress(sentinel.masterFields().text("ip"), 1).isLoopback())
                 .forEach(sentinel -> reporter.error(
                         sentinel.where(),
-                        Message.of("doctor.loopback-primary", sentinel.address(), sentinel.masterFields().text("ip"), sentinel.masterFields().text("port")),
+                        Message.of(
+                                "doctor.loopback-primary",
+                                sentinel.address(),
+                                sentinel.masterFields().text("ip"),
+                                sentinel.masterFields().text("port")),
                         Message.of("doctor.loopback-primary.risk"),
-                        Message.of("doctor.loopback-primary.fix", FixText.sanitize(sentinel.masterFields().text("name")))));
+                        Message.of(
+                                "doctor.loopback-primary.fix",
+                                FixText.sanitize(sentinel.masterFields().text("name")))));
     }
 }

@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Equipment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
@@ -10,7 +10,6 @@ import dev.lockstep.topology.SlotTable;
 import dev.lockstep.topology.internal.Keyspace;
 import dev.lockstep.topology.internal.SlotMigration;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -185,7 +184,8 @@ record Server(
      */
     FixText withUserPersistStep(String change, List<String> withQuotes) {
         if (!withQuotes.isEmpty() && storesUsersInConfigFile()) {
-            return FixText.of(Message.of("doctor.users.quotes", where(), FixText.sanitize(String.join(", ", withQuotes))));
+            return FixText.of(
+                    Message.of("doctor.users.quotes", where(), FixText.sanitize(String.join(", ", withQuotes))));
         }
         return settings.text("aclfile").isEmpty()
                 ? withPersistStep(change)

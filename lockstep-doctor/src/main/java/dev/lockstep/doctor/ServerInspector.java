@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Equipment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
@@ -120,7 +120,9 @@ final class ServerInspector {
         if (error == null) {
             return describeFailure(failure);
         }
-        return ErrorCode.of(error) == ErrorCode.NOPERM ? Message.of("doctor.unchecked.permission", query.permission) : Message.verbatim(error);
+        return ErrorCode.of(error) == ErrorCode.NOPERM
+                ? Message.of("doctor.unchecked.permission", query.permission)
+                : Message.verbatim(error);
     }
 
     private static Message describeFailure(Throwable failure) {
@@ -144,7 +146,7 @@ final class ServerInspector {
             AdminConnection connection, Location where, Node node, Set<Query> queries, int attemptsLeft) {
         Set<Query> unsupported = ConcurrentHashMap.newKeySet();
         return connection
-                .queryMessage(
+                .query(
                         open -> queryDataNode(where, node, new QuerySession(open, queries, unsupported)),
                         reason -> unreachable(where, node, reason))
                 .thenCompose(server -> {
@@ -193,7 +195,10 @@ final class ServerInspector {
         return connections.computeIfAbsent(
                 address,
                 a -> new AdminConnection(
-                        a.toString(), () -> opener.apply(a), timeout, ServerInspector::describeFailure));
+                        Message.verbatim(a.toString()),
+                        () -> opener.apply(a),
+                        timeout,
+                        ServerInspector::describeFailure));
     }
 
     private CompletableFuture<Server> queryDataNode(Location where, Node node, QuerySession session) {
@@ -311,7 +316,7 @@ final class ServerInspector {
 
     CompletableFuture<Sentinel> inspectSentinel(Location where, SentinelView view, Set<Query> queries) {
         return connection(view.address(), watcher::connectToSentinel)
-                .queryMessage(
+                .query(
                         open -> querySentinel(
                                 where, view, new QuerySession(open, queries, ConcurrentHashMap.newKeySet())),
                         reason -> unreachable(where, view, reason));

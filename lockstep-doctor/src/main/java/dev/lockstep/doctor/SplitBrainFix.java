@@ -1,11 +1,9 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.ReplicationInfo;
 import java.util.List;
-import java.util.Locale;
-import java.util.stream.Collectors;
 
 /**
  * Builds the suggested fix for several servers of one group that all report being the primary. It compares their keys and replication
@@ -18,8 +16,7 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
     /** The fix that leaves one of them as the primary. */
     FixText text() {
         if (primaries.stream().anyMatch(server -> server.keys() < 0)) {
-            return FixText.of(
-                    Message.of("doctor.split-brain.unknown"));
+            return FixText.of(Message.of("doctor.split-brain.unknown"));
         }
         for (Server winner : primaries) {
             if (primaries.stream().allMatch(other -> other.equals(winner) || hasNothingBeyond(other, winner))) {
@@ -54,9 +51,7 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
     }
 
     private FixText optionsForOperator() {
-        FixText fix = new FixText()
-                .add(
-                        Message.of("doctor.split-brain.choose"));
+        FixText fix = new FixText().add(Message.of("doctor.split-brain.choose"));
         List<Server> withData =
                 primaries.stream().filter(server -> server.keys() > 0).toList();
         for (Server source : withData) {

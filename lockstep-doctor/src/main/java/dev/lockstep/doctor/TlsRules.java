@@ -2,8 +2,8 @@ package dev.lockstep.doctor;
 
 import static dev.lockstep.doctor.Query.SETTINGS;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.Rule.Reporter;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import java.util.List;
 import java.util.Set;
@@ -35,7 +35,14 @@ final class TlsRules {
                 long days = validity.remaining().toDays();
                 reporter.warn(
                         where,
-                        Message.of("doctor.certificate.expires", where.label(), days > 0 ? Message.of("doctor.unit.days", days) : Message.of("doctor.unit.hours", validity.remaining().toHours())),
+                        Message.of(
+                                "doctor.certificate.expires",
+                                where.label(),
+                                days > 0
+                                        ? Message.of("doctor.unit.days", days)
+                                        : Message.of(
+                                                "doctor.unit.hours",
+                                                validity.remaining().toHours())),
                         Message.of("doctor.certificate.expires.risk"),
                         fix);
             }
@@ -66,14 +73,20 @@ final class TlsRules {
             if (!unencrypted.isEmpty() && shard.all().count() > 1) {
                 reporter.warn(
                         shard.where(),
-                        Message.of("doctor.replication-in-clear", shard.where().label(), setting, unencrypted.stream()
+                        Message.of(
+                                "doctor.replication-in-clear",
+                                shard.where().label(),
+                                setting,
+                                unencrypted.stream()
                                         .map(server -> server.address().toString())
                                         .collect(Collectors.joining(", "))),
                         Message.of("doctor.replication-in-clear.risk"),
-                        FixText.of(Message.of("doctor.replication-in-clear.fix", setting)).addOptIn(cluster
-                                        ? Message.of("doctor.replication-in-clear.cluster")
-                                        : Message.of("doctor.replication-in-clear.replica"),
-                                unencrypted.get(0).configSetFix(setting, "yes")));
+                        FixText.of(Message.of("doctor.replication-in-clear.fix", setting))
+                                .addOptIn(
+                                        cluster
+                                                ? Message.of("doctor.replication-in-clear.cluster")
+                                                : Message.of("doctor.replication-in-clear.replica"),
+                                        unencrypted.get(0).configSetFix(setting, "yes")));
             }
         }
     }

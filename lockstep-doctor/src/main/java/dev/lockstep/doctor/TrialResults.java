@@ -1,6 +1,5 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Trials;
 import dev.lockstep.topology.internal.Causes;

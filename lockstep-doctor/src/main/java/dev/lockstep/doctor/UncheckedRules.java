@@ -146,8 +146,7 @@ final class UncheckedRules {
                 .map(facts.deployment().addressTranslation())
                 .filter(address -> facts.servers().map(Server::address).noneMatch(address::equals))
                 .forEach(address -> reasonByLocation.put(
-                        address.toString(),
-                        Message.of("doctor.unchecked.chained", replica.where())));
+                        address.toString(), Message.of("doctor.unchecked.chained", replica.where())));
     }
 
     private static void addManagedServiceGaps(
@@ -158,9 +157,7 @@ final class UncheckedRules {
         if (code.equals("no-primary")
                 && primary.info().text("role").isEmpty()
                 && facts.trials().proxyFailure() == null) {
-            reasonByLocation.putIfAbsent(
-                    where,
-                    Message.of("doctor.unchecked.behind-proxy"));
+            reasonByLocation.putIfAbsent(where, Message.of("doctor.unchecked.behind-proxy"));
         } else if (ManagedService.PROVIDER_RULES.contains(code)) {
             reasonByLocation.putIfAbsent(where, Message.of("doctor.unchecked.managed"));
         } else if (field != null && !primary.info().values().containsKey(field)) {

@@ -67,7 +67,10 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
         }
         if (cannotEvict() && usedBytes() > maxMemoryBytes()) {
             refusals.add(new Refusal(
-                    Message.of("doctor.writes-refused.oom", Server.formatBytes(maxMemoryBytes()), info.text("maxmemory_policy")),
+                    Message.of(
+                            "doctor.writes-refused.oom",
+                            Server.formatBytes(maxMemoryBytes()),
+                            info.text("maxmemory_policy")),
                     memoryFix()));
         }
         if (isBlockedByRdbError()) {
@@ -80,9 +83,7 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
                                     server.cliCommand("CONFIG SET " + STOP_WRITES_SETTING + " no"))));
         }
         if (isBlockedByAofError()) {
-            refusals.add(new Refusal(
-                    Message.of("doctor.writes-refused.aof", AOF_WRITE_STATUS),
-                    failedSaveFix()));
+            refusals.add(new Refusal(Message.of("doctor.writes-refused.aof", AOF_WRITE_STATUS), failedSaveFix()));
         }
         if (info.is("loading", "1")) {
             refusals.add(new Refusal(Message.of("doctor.writes-refused.loading"), FixText.of(LOADING_FIX)));
@@ -96,8 +97,9 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
         boolean aofFailed =
                 server.info().is(AOF_WRITE_STATUS, "err") || server.info().is(AOF_REWRITE_STATUS, "err");
         return new FixText()
-                .add(
-                        Message.of("doctor.save-failed.fix", folder.isEmpty() ? Message.of("doctor.save-failed.directory") : FixText.sanitize(folder)))
+                .add(Message.of(
+                        "doctor.save-failed.fix",
+                        folder.isEmpty() ? Message.of("doctor.save-failed.directory") : FixText.sanitize(folder)))
                 .addCommands(server.info().is(RDB_STATUS, "err") ? server.cliCommand("BGSAVE SCHEDULE") : "")
                 .addCommands(aofFailed ? server.cliCommand("BGREWRITEAOF") : "");
     }
@@ -151,7 +153,8 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
     }
 
     FixText memoryFix() {
-        return FixText.of(Message.of("doctor.memory.fix")).add(recommended.maxMemoryFix())
+        return FixText.of(Message.of("doctor.memory.fix"))
+                .add(recommended.maxMemoryFix())
                 .addOptIn(EVICTION_CAVEAT, server.configSetFix("maxmemory-policy", "allkeys-lru"));
     }
 }

@@ -43,7 +43,8 @@ class BackupReportTest {
         assertThat(report.findings())
                 .extracting(Finding::code)
                 .isEqualTo(isBehind ? List.of("backup-upload-behind") : List.of());
-        assertThat(report.summary()).endsWith(reaches == null ? "has no moment" : "reaches up to " + ago(reaches));
+        assertThat(report.summary())
+                .endsWith(reaches == null ? "no restore point has been uploaded" : "uploaded up to " + ago(reaches));
     }
 
     @Test

@@ -90,7 +90,7 @@ class CertificateIT {
             assertThat(found(servers, "new", "-1d", "90")).isEmpty();
             assertThat(found(servers, "late", "-85d", "90")).singleElement().satisfies(finding -> {
                 assertThat(finding.severity()).isEqualTo(Severity.WARN);
-                assertThat(finding.seen()).contains("ends in 4 days");
+                assertThat(finding.seen()).contains("expires in 4 days");
             });
             assertThat(found(servers, "over", "-91d", "90"))
                     .singleElement()

@@ -92,7 +92,7 @@ class DecisionsIT extends InEachSetUp {
 
             assertThat(cure)
                     .containsSubsequence("To keep 127.0.0.1:" + primary.port(), "To keep 127.0.0.1:" + rival.port());
-            assertThat(cure).contains("You must decide", "and lose 2 keys of", "and lose 1 key of");
+            assertThat(cure).contains("choose one to keep", "and lose 2 keys on", "and lose 1 key on");
             assertThat(Stream.of(primary, rival).map(server -> server.command("DBSIZE")))
                     .containsExactly(1L, 2L);
             try (Stream<Path> files = Files.list(folder)) {
@@ -121,9 +121,10 @@ class DecisionsIT extends InEachSetUp {
             String uri = setUp.uri(group);
 
             assertThat(awaitFinding(uri, "no-quorum").cure())
-                    .contains("Start those")
+                    .contains("Start the unreachable sentinels")
                     .doesNotContain("RESET", "sentinel ID");
             String cure = awaitFinding(uri, "no-primary").cure();
+            assertThat(cure).startsWith("Automatic failover is not possible: the sentinels have no quorum");
             shell.paste(cure);
             assertThat(replica.command("ROLE")).asString().contains("slave");
             assertThat((List<?>) last.command("SENTINEL", "REPLICAS", "mymaster"))

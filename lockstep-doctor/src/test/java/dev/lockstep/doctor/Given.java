@@ -3,6 +3,7 @@ package dev.lockstep.doctor;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Equipment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
@@ -119,8 +120,7 @@ final class Given {
     }
 
     private static QueryStatus answers(Node node) {
-        String address = node.address().toString();
-        return new QueryStatus(new Location("mymaster", address, address), Map.of());
+        return new QueryStatus(Location.ofServer("mymaster", node.address()), Map.of());
     }
 
     /** A server that does not answer. */
@@ -134,7 +134,7 @@ final class Given {
                 null,
                 true,
                 ProblemCause.CONNECTION_REFUSED);
-        QueryStatus nothing = QueryStatus.allFailed(answers(node).where(), why);
+        QueryStatus nothing = QueryStatus.allFailed(answers(node).where(), Message.verbatim(why));
         return Server.withoutReplies(node, cli, nothing);
     }
 
@@ -212,9 +212,10 @@ final class Given {
                 "name", "mymaster", "ip", named, "port", "6379", "quorum", "2", "down-after-milliseconds", "5000");
         SentinelView view =
                 new SentinelView(address, problem == null, problem, primaryNamed, 1, flags, replicas.size(), others);
-        Location where = new Location(null, address.toString(), "sentinel " + address);
-        QueryStatus answers =
-                problem == null ? new QueryStatus(where, Map.of()) : QueryStatus.allFailed(where, problem);
+        Location where = Location.ofSentinel(address);
+        QueryStatus answers = problem == null
+                ? new QueryStatus(where, Map.of())
+                : QueryStatus.allFailed(where, Message.verbatim(problem));
         sentinels.add(new Sentinel(view, primaryNamed, cli, answers, Fields.NONE, fields(usual, group), noQuorum));
         return this;
     }
@@ -230,7 +231,7 @@ final class Given {
                 deployment,
                 0,
                 new Topology(1, List.of(shard)),
-                problem,
+                Message.verbatim(problem),
                 List.of(new ShardServers(shard, primary, replicas)),
                 sentinels,
                 Electorate.of(sentinels.stream().map(Sentinel::view).toList()),
@@ -244,6 +245,7 @@ final class Given {
     /** What is found, notes left out. */
     List<Finding> found() {
         return Rule.evaluate(Rule.all(), facts()).stream()
+                .peek(Patient::assertHasSummary)
                 .filter(finding -> finding.severity() != Severity.NOTE)
                 .toList();
     }

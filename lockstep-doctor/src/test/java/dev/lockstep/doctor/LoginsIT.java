@@ -58,7 +58,7 @@ class LoginsIT {
             primary.restartEmpty();
 
             assertThat(Patient.awaitFinding(group.uri(), "passwords-differ").cure())
-                    .contains("(1 keys against 0)", "\n# eval redis-cli")
+                    .contains("(1 key; the primary has 0 keys)", "\n# eval redis-cli")
                     .doesNotContain("\nredis-cli");
         }
     }

@@ -131,7 +131,7 @@ class PasteTest {
                 .primary(info(), settings())
                 .replica(info("config_file", ""), settings("replica-read-only", "no"));
         assertThat(given.cure("replica-writable"))
-                .contains("A restart undoes", "its start command")
+                .contains("after a restart", "start command")
                 .doesNotContain("REWRITE");
     }
 
@@ -155,9 +155,8 @@ class PasteTest {
                             settings());
             assertThat(pasted(given)).noneMatch(line -> line.contains("REPLICAOF"));
             assertThat(offered(given)).contains("2 REPLICAOF 10.0.0.1 6379");
-            assertThat(given.cure("wrong-role").contains("nothing that it lacks"))
-                    .isEqualTo(offset.equals("900"));
-            assertThat(given.cure("wrong-role")).contains(PromotionCommands.PERSIST_ROLES_ADVICE);
+            assertThat(given.cure("wrong-role").contains("including all data")).isEqualTo(offset.equals("900"));
+            assertThat(given.cure("wrong-role")).contains(PromotionCommands.PERSIST_ROLES_ADVICE.toString());
         }
     }
 
@@ -173,6 +172,7 @@ class PasteTest {
                 .facts();
         assertThat(Rule.persistentFindings(Rule.stateRules(), now, before))
                 .singleElement()
-                .satisfies(finding -> assertThat(finding.seen()).contains("has not loaded a full copy", "begun 7"));
+                .satisfies(
+                        finding -> assertThat(finding.seen()).contains("has not completed a full resync", "started 7"));
     }
 }

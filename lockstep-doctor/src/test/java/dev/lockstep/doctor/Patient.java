@@ -26,10 +26,17 @@ final class Patient {
     private Patient() {}
 
     static Report examine(String uri) {
-        return Doctor.examine(Deployment.parse(uri, Map.of()).toBuilder()
+        Report report = Doctor.examine(Deployment.parse(uri, Map.of()).toBuilder()
                 .connectTimeout(Duration.ofSeconds(5))
                 .timeout(Duration.ofSeconds(10))
                 .build());
+        report.findings().forEach(Patient::assertHasSummary);
+        return report;
+    }
+
+    /** The short report shows only the first line of a fix. */
+    static void assertHasSummary(Finding finding) {
+        assertThat(finding.fixSummary()).as(finding.code()).matches("[A-Z][a-z].*[^:]");
     }
 
     /** Of warnings and errors. */

@@ -65,7 +65,7 @@ class ReplicaSettingsIT {
             assertThat(replica.command("DBSIZE")).isEqualTo(0L);
             assertThat(found(pair, DROPS))
                     .singleElement()
-                    .satisfies(finding -> assertThat(finding.seen()).contains("skips its primary's writes"));
+                    .satisfies(finding -> assertThat(finding.seen()).contains("skips replicated writes"));
         }
     }
 
@@ -84,7 +84,7 @@ class ReplicaSettingsIT {
 
             assertThat(found(pair, LACKS)).singleElement().satisfies(finding -> {
                 assertThat(finding.seen()).contains("has evicted 20 keys, and has only 500 of the 520");
-                assertThat(finding.cure()).contains("full copy");
+                assertThat(finding.cure()).contains("full resync");
             });
             replica.restartEmpty();
             Patient.awaitFollowing(replica, pair.primary());
@@ -103,7 +103,7 @@ class ReplicaSettingsIT {
             set(primary, "appendonly", "no");
             set(primary, "save", "");
             assertThat(Patient.examine(other.uri()).notChecked())
-                    .anyMatch(rule -> rule.why().contains("a service"));
+                    .anyMatch(rule -> rule.why().contains("a managed service"));
             replica.command("REPLICAOF", primary.host(), Integer.toString(primary.port()));
             Patient.awaitFollowing(replica, primary);
 

@@ -19,7 +19,7 @@ class RulesTest {
     @Test
     void a_primary_that_loads_its_data_is_said_to() {
         Given given = Given.group().replica(info("role", "master", "loading", "1"), settings());
-        assertThat(given.seen()).contains("10.0.0.2:6379 is loading its data, so no primary serves");
+        assertThat(given.seen()).contains("primary 10.0.0.2:6379 is loading its dataset");
         assertThat(given.cure("no-primary")).startsWith("Wait");
     }
 
@@ -48,7 +48,7 @@ class RulesTest {
         assertThat(Rule.evaluate(Rule.all(), facts))
                 .filteredOn(finding -> finding.code().equals("loss-now"))
                 .singleElement()
-                .satisfies(finding -> assertThat(finding.seen()).contains("10.0.0.2:6379 lacks 100 bytes"));
+                .satisfies(finding -> assertThat(finding.seen()).contains("10.0.0.2:6379 lags by 100 bytes"));
     }
 
     @Test
@@ -191,10 +191,10 @@ class RulesTest {
     void a_dead_replica_is_a_warning_and_a_dead_primary_an_error() {
         Given replica = Given.group().primary(info(), settings()).silentReplica("nothing listens there");
         assertThat(replica.findings()).containsExactly("WARN replica-down");
-        assertThat(replica.seen()).containsExactly("replica 10.0.0.2:6379 does not answer: nothing listens there");
+        assertThat(replica.seen()).containsExactly("replica 10.0.0.2:6379 is unreachable: nothing listens there");
         Given primary = Given.group().silentPrimary().replica(info(), settings());
         assertThat(primary.findings()).containsExactly("ERROR no-primary");
-        assertThat(primary.seen()).containsExactly("no primary answers: 10.0.0.1:6379, nothing listens there");
+        assertThat(primary.seen()).containsExactly("primary 10.0.0.1:6379 is unreachable: nothing listens there");
         assertThat(Given.group().replica(info(), settings()).findings()).containsExactly("ERROR no-primary");
     }
 
@@ -253,7 +253,7 @@ class RulesTest {
         assertThat(given.findings()).containsExactly("WARN known-bug");
         assertThat(given.found().get(0).seen())
                 .isEqualTo("Redis 7.0.9 has known bugs, and runs on 10.0.0.1:6379, 10.0.0.2:6379");
-        assertThat(given.found().get(0).cure()).startsWith("Update to Redis 7.0.10 or later");
+        assertThat(given.found().get(0).cure()).startsWith("Upgrade to Redis 7.0.10 or later");
     }
 
     @Test
@@ -282,7 +282,7 @@ class RulesTest {
                 .sentinel("", "10.0.0.1", "", away, 2);
         assertThat(given.findings()).containsExactly("ERROR no-quorum", "WARN sentinel-down", "WARN sentinel-down");
         assertThat(given.found().get(0).cure())
-                .contains("only 1 of 3 sentinels is reachable", "Start those")
+                .contains("only 1 of 3 sentinels is reachable", "Start the unreachable sentinels")
                 .contains(":\n# eval redis-cli -h 10.0.0.1 -p 6379 INFO")
                 .endsWith(" -p 26379 SENTINEL RESET mymaster");
         assertThat(given.sentinel("").findings())
@@ -331,15 +331,16 @@ class RulesTest {
                 Given.cluster().primary(info(), settings()).node(own, other).node(own, other);
         assertThat(agreed.findings()).containsExactly("WARN few-primaries");
         assertThat(agreed.node(own.replace("8191", "8190"), other).seen())
-                .containsExactly("10.0.0.4:6379 names another owner than most nodes do for slots 8191");
+                .containsExactly("10.0.0.4:6379 disagrees with most nodes about the owner of slots 8191");
         assertThat(agreed.node(own + " [7->-b]", other).seen())
-                .contains("10.0.0.5:6379 has not finished moving slots 7");
+                .contains("10.0.0.5:6379 has an unfinished migration of slots 7");
         assertThat(Given.cluster()
                         .primary(info(), settings())
                         .shutOut()
                         .owns(new SlotRange(0, 6), new SlotRange(8, 16383))
                         .seen())
-                .containsExactly("no shard owns slots 7", "10.0.0.2:6379 takes its cluster to be down");
+                .containsExactly(
+                        "slots 7 are not assigned to any shard", "10.0.0.2:6379 reports that the cluster is down");
         assertThat(Given.cluster().owns().replica(info(), settings()).findings())
                 .as("it has no keys either")
                 .contains("WARN no-primary");

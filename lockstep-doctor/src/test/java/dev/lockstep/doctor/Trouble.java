@@ -172,7 +172,8 @@ enum Trouble {
     void repair(Site at, Finding finding) {
         switch (this) {
             case NO_ROOM_ON_DISK -> {
-                assertThat(finding.cure()).contains("Repair that", at.folder().toString());
+                assertThat(finding.cure())
+                        .contains("Check the server's log", at.folder().toString());
                 assertThat(at.snapshot().delete()).isTrue();
             }
             case DEAD_REPLICA -> restart(at.otherReplica(), finding);
@@ -187,7 +188,7 @@ enum Trouble {
 
     private static void restart(LocalServer server, Finding finding) {
         assertThat(finding.where()).endsWith(":" + server.port());
-        assertThat(finding.cure()).contains("Start it");
+        assertThat(finding.cure()).contains("Start the ");
         server.restart();
     }
 

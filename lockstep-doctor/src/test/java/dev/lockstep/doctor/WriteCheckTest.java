@@ -19,7 +19,7 @@ class WriteCheckTest {
 
     private static List<String> refusals(String info, Map<String, String> settings) {
         return check(info, settings).refusals().stream()
-                .map(WriteCheck.Refusal::error)
+                .map(refusal -> refusal.error().toString())
                 .toList();
     }
 
@@ -51,7 +51,7 @@ class WriteCheckTest {
         String one = "min_slaves_good_slaves:1\n";
         assertThat(WriteCheck.settingsNeededFor(Fields.ofInfo(one))).containsExactly("min-replicas-to-write");
         assertThat(refusals(one, Map.of("min-replicas-to-write", "2")))
-                .containsExactly("NOREPLICAS: 1 replicas are in step, and min-replicas-to-write is 2");
+                .containsExactly("NOREPLICAS: 1 replica is in sync, but min-replicas-to-write is 2");
         assertThat(refusals(one, Map.of("min-replicas-to-write", "1"))).isEmpty();
         assertThat(refusals(one, Map.of())).isEmpty();
         assertThat(refusals("min_slaves_good_slaves:0", Map.of()))

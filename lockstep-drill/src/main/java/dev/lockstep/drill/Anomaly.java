@@ -14,17 +14,20 @@ public enum Anomaly {
     NEAR_CACHE_TOO_OLD(
             "near-cache value too old", "A near cache missed an acknowledged write older than its staleness bound."),
     ROLLBACK_NOT_REPORTED(
-            "rollback not reported", "A failover rolled back data that a session had seen, and the client did not report it."),
+            "rollback not reported",
+            "A failover rolled back data that a session had seen, and the client did not report it."),
     OLDER_VALUE_RETURNED(
-            "stale read from the primary", "The primary returned a value older than a confirmed write that no failover had lost."),
+            "stale read from the primary",
+            "The primary returned a value older than a confirmed write that no failover had lost."),
     CONFIRMED_WRITE_LOST(
             "confirmed write lost",
             "A write was lost after all replicas had confirmed it, or after one replica had confirmed it and only"
                     + " the primary failed."),
     LOST_IN_SWITCHOVER("lost in a switchover", "A write acknowledged during a planned switchover was lost."),
-    LOSS_NOT_REPORTED(
-            "loss not reported", "An acknowledged write was lost, and the client did not report the loss."),
-    LOSS_MADE_UP("false loss report", "The client reported a write as lost, but the write is present and no failover occurred."),
+    LOSS_NOT_REPORTED("loss not reported", "An acknowledged write was lost, and the client did not report the loss."),
+    LOSS_MADE_UP(
+            "false loss report",
+            "The client reported a write as lost, but the write is present and no failover occurred."),
     APPLIED_TWICE("applied twice", "A single INCR or RPUSH call was applied more than once."),
     VALUE_OUT_OF_NOWHERE(
             "phantom value",

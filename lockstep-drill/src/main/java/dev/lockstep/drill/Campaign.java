@@ -71,7 +71,9 @@ public final class Campaign {
     Campaign(DrillSettings settings, int count, Path folder, Runner runner) {
         this(settings.seed(), count, folder, seed -> plan(settings.withSeed(seed), runner));
         // The "story" is the default drill, whose fault schedule is fixed.
-        DrillSettings.require(!settings.isStory(), "The default drill has a fixed schedule; specify a seed or a duration to run a campaign");
+        DrillSettings.require(
+                !settings.isStory(),
+                "The default drill has a fixed schedule; specify a seed or a duration to run a campaign");
     }
 
     /** As {@link #Campaign(DrillSettings, int, Path, DrillListener)}, for copy drills. */
@@ -172,7 +174,8 @@ public final class Campaign {
         } catch (RuntimeException e) {
             // Code that waits for servers wraps an interrupt in an exception of its own.
             if (Thread.interrupted() || Causes.find(e, InterruptedException.class) != null) {
-                InterruptedException stopped = new InterruptedException("Interrupted during the drill with seed " + seed);
+                InterruptedException stopped =
+                        new InterruptedException("Interrupted during the drill with seed " + seed);
                 stopped.initCause(e);
                 throw stopped;
             }

@@ -28,8 +28,8 @@ final class CampaignResults {
             text.substring(0, text.lastIndexOf('\n') + 1).lines().skip(1).forEach(line -> {
                 String[] columns = line.split("\t", -1);
                 if (columns.length != COLUMNS) {
-                    throw new IllegalArgumentException("Invalid line \"" + line + "\" in " + file + ": expected " + COLUMNS
-                            + " columns. Remove the file, or choose another directory with --out");
+                    throw new IllegalArgumentException("Invalid line \"" + line + "\" in " + file + ": expected "
+                            + COLUMNS + " columns. Remove the file, or choose another directory with --out");
                 }
                 Campaign.Entry entry = new Campaign.Entry(
                         Long.parseLong(columns[0]),
@@ -53,8 +53,8 @@ final class CampaignResults {
     Campaign.@Nullable Entry find(long seed, String command) {
         Campaign.Entry entry = entriesBySeed.get(seed);
         if (entry != null && !entry.command().equals(command)) {
-            throw new IllegalArgumentException(file + " contains a result with different settings for seed " + seed + ": "
-                    + entry.command() + ". Choose another directory with --out");
+            throw new IllegalArgumentException(file + " contains a result with different settings for seed " + seed
+                    + ": " + entry.command() + ". Choose another directory with --out");
         }
         return entry;
     }

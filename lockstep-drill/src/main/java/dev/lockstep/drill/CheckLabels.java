@@ -11,7 +11,8 @@ final class CheckLabels {
             case "in step at the end" -> "copies still lagging at the end";
             case "copiers that gave up" -> "unexpected exits of the sync process";
             case "copies that did not become live under load" -> "copies that did not reach the live phase under load";
-            case "keys that an empty source took from the target" -> "target keys lost after the source restarted empty";
+            case "keys that an empty source took from the target" ->
+                "target keys lost after the source restarted empty";
             case "faults of the cut-over by order" -> "cut-over errors";
             case "restarted copiers that ignored the mark of the cut-over" ->
                 "restarted sync processes that ignored the cut-over marker";

@@ -71,7 +71,9 @@ public record CopyDrillSettings(
          */
         public static Kind parse(String id) {
             return EnumIds.parse(
-                    id, List.of(values()), "Invalid source or target '" + id + "': expected standalone, sentinel or cluster");
+                    id,
+                    List.of(values()),
+                    "Invalid source or target '" + id + "': expected standalone, sentinel or cluster");
         }
     }
 
@@ -146,13 +148,17 @@ public record CopyDrillSettings(
                         + " conflicting options");
         DrillSettings.require(
                 CopyFault.all().containsAll(faults),
-                "Unsupported fault: expected any of " + EnumIds.list(CopyFault.all()) + ", but got " + EnumIds.list(faults));
+                "Unsupported fault: expected any of " + EnumIds.list(CopyFault.all()) + ", but got "
+                        + EnumIds.list(faults));
         DrillSettings.require(!faults.isEmpty(), "A drill requires at least one fault");
         DrillSettings.require(
                 duration.toSeconds() >= 10 && duration.toHours() <= 1,
                 "The duration of a sync drill must be between 10s and 1h, but was " + Formats.duration(duration));
-        DrillSettings.require(rate >= 10 && rate <= 20_000, "The rate must be between 10 and 20000 writes/s, but was " + rate);
-        DrillSettings.require(keys >= 1_000 && keys <= 10_000_000, "The number of keys must be between 1000 and 10000000, but was " + keys);
+        DrillSettings.require(
+                rate >= 10 && rate <= 20_000, "The rate must be between 10 and 20000 writes/s, but was " + rate);
+        DrillSettings.require(
+                keys >= 1_000 && keys <= 10_000_000,
+                "The number of keys must be between 1000 and 10000000, but was " + keys);
         for (CopyFault fault : faults) {
             DrillSettings.require(
                     isApplicable(fault, source, target),

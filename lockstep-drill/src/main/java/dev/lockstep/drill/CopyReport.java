@@ -79,7 +79,13 @@ public final class CopyReport {
 
         addTile(page, "Keys", "at the end", figures.keys(), "errors", result.violationCount());
         addTile(page, "Writes", "acknowledged", figures.writes(), "outcome unknown", figures.unknown());
-        addTile(page, "Sync processes killed", "total", result.kills().size(), "during the full copy", result.killsInFullCopy());
+        addTile(
+                page,
+                "Sync processes killed",
+                "total",
+                result.kills().size(),
+                "during the full copy",
+                result.killsInFullCopy());
         String catchUpText = figures.caughtUpMillis() < 0 ? "never" : figures.caughtUpMillis() + " ms";
         CopyResult.CutOver cutOver = result.cutOver();
         String downtimeText = cutOver == null || !cutOver.done()

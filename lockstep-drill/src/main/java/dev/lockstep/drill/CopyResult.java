@@ -191,11 +191,11 @@ public record CopyResult(
                 + " during the full copy)";
         return switch (verdict.kind()) {
             case VALID ->
-                "The copy from " + route + " matches the source: " + Formats.count(figures.keys(), "key") + " after " + summary
-                        + ".";
-            case INVALID -> "The copy from " + route + " failed its checks after " + summary + ": " + firstReason() + ".";
-            case UNKNOWN ->
-                "The drill of the copy from " + route + " is inconclusive: " + firstReason() + ".";
+                "The copy from " + route + " matches the source: " + Formats.count(figures.keys(), "key") + " after "
+                        + summary + ".";
+            case INVALID ->
+                "The copy from " + route + " failed its checks after " + summary + ": " + firstReason() + ".";
+            case UNKNOWN -> "The drill of the copy from " + route + " is inconclusive: " + firstReason() + ".";
         };
     }
 

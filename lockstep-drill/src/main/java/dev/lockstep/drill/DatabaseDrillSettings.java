@@ -61,7 +61,8 @@ public record DatabaseDrillSettings(
                 "The duration of a database drill must be between 10s and 1h, but was " + Formats.duration(duration));
         for (FaultKind fault : faults) {
             DrillSettings.require(
-                    FaultTable.of(fault).appliesTo(topology), fault.id() + " is not supported with --topology " + topology.id());
+                    FaultTable.of(fault).appliesTo(topology),
+                    fault.id() + " is not supported with --topology " + topology.id());
             DrillSettings.require(
                     !FaultTable.of(fault).has(Trait.CLIENT_DRILL_ONLY), fault.id() + " requires --workload client");
         }

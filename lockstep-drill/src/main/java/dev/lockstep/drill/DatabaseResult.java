@@ -107,13 +107,11 @@ public record DatabaseResult(
                 + Formats.count(failovers, "failover");
         Verdict verdict = verdict();
         return switch (verdict.kind()) {
-            case VALID ->
-                "Lockstep's caches met their consistency guarantees: " + summary + "." + describeRecovery();
+            case VALID -> "Lockstep's caches met their consistency guarantees: " + summary + "." + describeRecovery();
             case INVALID ->
-                "Lockstep's caches violated their consistency guarantees in " + summary + ": " + String.join("; ", verdict.reasons())
-                        + ".";
-            case UNKNOWN ->
-                "The drill is inconclusive: " + verdict.reasons().get(0) + ".";
+                "Lockstep's caches violated their consistency guarantees in " + summary + ": "
+                        + String.join("; ", verdict.reasons()) + ".";
+            case UNKNOWN -> "The drill is inconclusive: " + verdict.reasons().get(0) + ".";
         };
     }
 
@@ -228,8 +226,7 @@ public record DatabaseResult(
         table.addStatistic(
                 "  p99 without faults",
                 cache -> formatMillis(cache.figures().part().p99()));
-        table.addStatistic(
-                "  max", cache -> formatMillis(cache.figures().part().longest()));
+        table.addStatistic("  max", cache -> formatMillis(cache.figures().part().longest()));
         return table;
     }
 
@@ -277,10 +274,10 @@ public record DatabaseResult(
     }
 
     private static String describeOutage(DatabaseOutage outage) {
-        StringBuilder text = new StringBuilder(
-                DatabaseFaultTable.description(outage.kind()) + " at " + Formats.timestamp(outage.fromNanos())
-                        + (outage.isAlone() ? "" : ", overlapping another fault") + ": time until writers recovered: no cache "
-                        + formatRecoveryTime(outage, outage.withoutCacheNanos()));
+        StringBuilder text = new StringBuilder(DatabaseFaultTable.description(outage.kind()) + " at "
+                + Formats.timestamp(outage.fromNanos())
+                + (outage.isAlone() ? "" : ", overlapping another fault") + ": time until writers recovered: no cache "
+                + formatRecoveryTime(outage, outage.withoutCacheNanos()));
         outage.backNanos()
                 .forEach((cache, recoveredNanos) ->
                         text.append(", " + cache + " " + formatRecoveryTime(outage, recoveredNanos)));
@@ -288,9 +285,7 @@ public record DatabaseResult(
     }
 
     private static String formatRecoveryTime(DatabaseOutage outage, long recoveredNanos) {
-        return recoveredNanos == DatabaseOutage.NEVER
-                ? "never"
-                : Formats.millis(recoveredNanos - outage.healedNanos());
+        return recoveredNanos == DatabaseOutage.NEVER ? "never" : Formats.millis(recoveredNanos - outage.healedNanos());
     }
 
     /** One sentence for each fault of a pod. */

@@ -10,18 +10,13 @@ import java.util.List;
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
 public enum Disagreement {
-    OLD_READ(
-            "stale reads",
-            "stale read",
-            "A read missed a commit that had completed before the read started."),
+    OLD_READ("stale reads", "stale read", "A read missed a commit that had completed before the read started."),
     LEFT_OLD(
             "keys left stale",
             "key left stale",
             "A read still returned a stale value at the end of the drill, after all activity had stopped."),
     NEVER_COMMITTED(
-            "uncommitted reads",
-            "uncommitted read",
-            "A read returned a value that no transaction had committed.");
+            "uncommitted reads", "uncommitted read", "A read returned a value that no transaction had committed.");
 
     private final String title;
     private final String singular;

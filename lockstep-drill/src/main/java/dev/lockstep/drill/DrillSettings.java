@@ -109,7 +109,9 @@ public record DrillSettings(
         public static final Load USUAL = new Load(16, 2_000, Duration.ofSeconds(5));
 
         public Load {
-            require(threads >= 4 && threads <= 256, "The number of threads must be between 4 and 256, but was " + threads);
+            require(
+                    threads >= 4 && threads <= 256,
+                    "The number of threads must be between 4 and 256, but was " + threads);
             require(rate >= 10 && rate <= 100_000, "The rate must be between 10 and 100000 calls/s, but was " + rate);
             require(
                     timeout.toMillis() >= 100 && timeout.toSeconds() <= 60,
@@ -129,7 +131,8 @@ public record DrillSettings(
         }
         require(
                 (endpoint != null) == (topology == Topology.ENDPOINT),
-                "An endpoint model must be set if and only if the topology is endpoint; the topology is " + topology.id());
+                "An endpoint model must be set if and only if the topology is endpoint; the topology is "
+                        + topology.id());
         require(
                 !isDemo || (isStory && topology == Topology.SENTINEL),
                 "The demo requires its fixed schedule and the sentinel topology; use DrillSettings.demo()");

@@ -107,8 +107,7 @@ public final class Report {
         }
         if (client.violations() == 0 && client.verdict().kind() == Verdict.Kind.VALID) {
             long judged = client.findings().stream().mapToLong(Finding::judged).sum();
-            page.addEvidence(
-                    name + ": no violations", Formats.count(judged, "check") + " passed", List.of());
+            page.addEvidence(name + ": no violations", Formats.count(judged, "check") + " passed", List.of());
         }
     }
 }

@@ -47,9 +47,8 @@ class CopyReportTest {
     @Test
     void saysWhatWasDoneAndThatNothingIsWrong() {
         assertThat(good.headline())
-                .isEqualTo(
-                        "The copy from sentinel to cluster matches the source: 20,000 keys after 4,000 writes, 2"
-                                + " faults and 2 kills of the sync process (1 during the full copy).");
+                .isEqualTo("The copy from sentinel to cluster matches the source: 20,000 keys after 4,000 writes, 2"
+                        + " faults and 2 kills of the sync process (1 during the full copy).");
         assertThat(good.faultsInShort()).isEqualTo("kill-copier@full-copy,kill-source@live,1*kill-copier@meanwhile");
         assertThat(CopyReport.html(good))
                 .contains("VALID", "source node-1", "No violations", "lockstep drill --workload sync --seed 7")

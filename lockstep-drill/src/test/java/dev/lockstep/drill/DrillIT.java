@@ -97,6 +97,8 @@ class DrillIT {
         assertThat(result.clients())
                 .hasSize(3)
                 .allMatch(client -> client.figures().unconfirmed() == -1);
-        assertThat(VerdictTable.text(result)).hasLineCount(10).containsPattern("Lettuce MasterReplica returned [0-9,]+ stale value");
+        assertThat(VerdictTable.text(result))
+                .hasLineCount(10)
+                .containsPattern("Lettuce MasterReplica returned [0-9,]+ stale value");
     }
 }

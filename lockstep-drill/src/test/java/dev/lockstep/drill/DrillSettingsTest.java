@@ -41,7 +41,8 @@ class DrillSettingsTest {
     void namesTheKnownFaultsIfOneIsNot() {
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> FaultKind.parse("kill-primary,meteor", SENTINEL))
-                .withMessageStartingWith("Unknown fault 'meteor' for --topology sentinel. Valid faults: all, kill-primary, ");
+                .withMessageStartingWith(
+                        "Unknown fault 'meteor' for --topology sentinel. Valid faults: all, kill-primary, ");
     }
 
     @Test
@@ -50,7 +51,8 @@ class DrillSettingsTest {
         assertThat(FaultKind.all(CLUSTER)).contains(FaultKind.MOVE_SLOTS).doesNotContain(FaultKind.KILL_SENTINEL);
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> FaultKind.parse("kill-sentinel", CLUSTER))
-                .withMessageStartingWith("Unknown fault 'kill-sentinel' for --topology cluster. Valid faults: all, kill-primary, ");
+                .withMessageStartingWith(
+                        "Unknown fault 'kill-sentinel' for --topology cluster. Valid faults: all, kill-primary, ");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> DrillSettings.random(SENTINEL, 1).withFaults(EnumSet.of(FaultKind.MOVE_SLOTS)));
     }

@@ -53,8 +53,7 @@ public final class NearCacheSpec {
 
     private static Duration requireInRange(String name, Duration time, Duration min, Duration max) {
         if (time.compareTo(min) < 0 || time.compareTo(max) > 0) {
-            throw new IllegalArgumentException(
-                    name + " must be between " + min + " and " + max + ", but was " + time);
+            throw new IllegalArgumentException(name + " must be between " + min + " and " + max + ", but was " + time);
         }
         return time;
     }

@@ -100,7 +100,9 @@ final class Peer extends ChannelInboundHandlerAdapter {
                     // The message of this exception may quote the bytes, and so a password.
                     listener.onHandshakeFailure(
                             this,
-                            cause instanceof NotSslRecordException ? "the peer does not use TLS" : Causes.rootMessage(cause));
+                            cause instanceof NotSslRecordException
+                                    ? "the peer does not use TLS"
+                                    : Causes.rootMessage(cause));
                 }
                 channel.close();
             }

@@ -126,10 +126,9 @@ final class PrimaryVerifier {
         }
         // Only a server that is still there has rejected the connection.
         return control.send("INFO", "server").thenApply(reply -> {
-            throw new ProxyException(
-                    "it rejects connections without a client certificate (" + Causes.rootMessage(cause)
-                            + "). Add --lend-certificate to let all clients of the proxy use the certificate from"
-                            + " the URI");
+            throw new ProxyException("it rejects connections without a client certificate (" + Causes.rootMessage(cause)
+                    + "). Add --lend-certificate to let all clients of the proxy use the certificate from"
+                    + " the URI");
         });
     }
 
@@ -141,9 +140,8 @@ final class PrimaryVerifier {
             requireSuccess(reply);
         }
         unfit = true;
-        throw new ProxyException(
-                "it requires no password, and --bind would expose it to the network. Set a password,"
-                        + " require client certificates with --tls-ca, or add --allow-no-password");
+        throw new ProxyException("it requires no password, and --bind would expose it to the network. Set a password,"
+                + " require client certificates with --tls-ca, or add --allow-no-password");
     }
 
     private void onVerified(@Nullable Throwable cause) {

@@ -65,9 +65,8 @@ public final class ProxySettings {
         }
         InetSocketAddress resolved = new InetSocketAddress(host, port);
         if (resolved.isUnresolved()) {
-            throw new IllegalArgumentException(
-                    "Invalid value '" + host
-                            + "' for --bind: expected a local address without a port, such as 0.0.0.0");
+            throw new IllegalArgumentException("Invalid value '" + host
+                    + "' for --bind: expected a local address without a port, such as 0.0.0.0");
         }
         address = resolved;
         inheritedSocket = null;
@@ -102,8 +101,8 @@ public final class ProxySettings {
     /** How many connections may wait for a primary; default 10,000. */
     public ProxySettings maxWaiting(int connections) {
         if (connections < 0) {
-            throw new IllegalArgumentException("Invalid value " + connections
-                    + " for --max-waiting: expected 0 or more");
+            throw new IllegalArgumentException(
+                    "Invalid value " + connections + " for --max-waiting: expected 0 or more");
         }
         maxWaiting = connections;
         return this;

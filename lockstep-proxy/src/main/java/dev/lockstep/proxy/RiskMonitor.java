@@ -86,8 +86,9 @@ final class RiskMonitor {
             case REPLICA -> unreachableReplica(shard);
             case SENTINELS -> {
                 String problem = sentinelProblem(watcher.sentinels());
-                yield problem == null ? null : problem
-                        + ". Failover may be impossible until the sentinels are reachable again";
+                yield problem == null
+                        ? null
+                        : problem + ". Failover may be impossible until the sentinels are reachable again";
             }
             case ISOLATION -> isolation();
             case CERTIFICATE -> certFileWarning != null ? certFileWarning : firstChecked(risk);

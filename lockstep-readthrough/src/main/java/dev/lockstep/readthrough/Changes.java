@@ -129,8 +129,9 @@ public final class Changes {
                 continue;
             }
             if (!invalidators.isEmpty() && !invalidator.hasSameDatabase(invalidators.get(0))) {
-                throw new IllegalArgumentException("These caches do not all belong to this transaction's CachedDatabase: "
-                        + cacheNames() + ". Report changes to each cache in a transaction of its own database");
+                throw new IllegalArgumentException(
+                        "These caches do not all belong to this transaction's CachedDatabase: " + cacheNames()
+                                + ". Report changes to each cache in a transaction of its own database");
             }
             invalidators.add(invalidator);
             entry.getValue()
@@ -157,7 +158,8 @@ public final class Changes {
             Thread.currentThread().interrupt();
             throw new SQLTransientException(
                     "Interrupted before the cache " + cacheNames()
-                            + " was ready for the commit. Roll back the transaction", e);
+                            + " was ready for the commit. Roll back the transaction",
+                    e);
         }
     }
 

@@ -161,10 +161,9 @@ public final class ReadThrough<K, V> {
      */
     public ReadThrough<K, V> in(Namespace namespace) {
         if (namespacePolicy == null) {
-            throw new IllegalStateException(
-                    "The cache " + keyspace
-                            + " has a loader, which does not support namespaces. Create the cache without a loader, and"
-                            + " use lookUp(key)");
+            throw new IllegalStateException("The cache " + keyspace
+                    + " has a loader, which does not support namespaces. Create the cache without a loader, and"
+                    + " use lookUp(key)");
         }
         Keyspace other = root.keyspace.forNamespace(namespace, namespacePolicy);
         return other == root.keyspace && keyOrigin == null && call.equals(Call.UNKNOWN)

@@ -49,8 +49,12 @@ public final class ReadThroughMeters implements MeterBinder {
             entry("waits", "Reads that waited for another caller to load the same value"),
             entry("changes", "Transactions whose changes were reported"),
             entry("replica.answers", "Loads served by a database replica or a former primary"),
-            entry("follow.proof.age.seconds", "Time since a change log follower last confirmed that the cache is in sync"),
-            entry("follow.bound.seconds", "Maximum time without confirmation from a follower before cached values expire"),
+            entry(
+                    "follow.proof.age.seconds",
+                    "Time since a change log follower last confirmed that the cache is in sync"),
+            entry(
+                    "follow.bound.seconds",
+                    "Maximum time without confirmation from a follower before cached values expire"),
             entry("follow.follower", "1 if this process reads the database change log"),
             entry("follow.deleted", "Keys deleted by this process's change log follower"),
             entry("follow.emptied", "Cache clears observed by this process"));

@@ -76,8 +76,9 @@ abstract class FactorySettings extends LettuceConnectionFactory {
         }
         Optional<String> method = callingSuperclassMethod();
         if (method.equals(Optional.of("getReactiveClusterConnection"))) {
-            throw new InvalidDataAccessApiUsageException("Commands to single nodes are not supported by Lockstep: use getReactiveClusterConnection()"
-                    + " of LockstepConnectionFactory.plain()");
+            throw new InvalidDataAccessApiUsageException(
+                    "Commands to single nodes are not supported by Lockstep: use getReactiveClusterConnection()"
+                            + " of LockstepConnectionFactory.plain()");
         }
         return method.isEmpty();
     }

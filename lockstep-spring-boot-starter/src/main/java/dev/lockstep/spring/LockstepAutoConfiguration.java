@@ -81,8 +81,9 @@ public class LockstepAutoConfiguration {
         if (factory instanceof LockstepConnectionFactory lockstepFactory) {
             return lockstepFactory.lockstep();
         }
-        throw new IllegalStateException("No Lockstep instance is available: the application's RedisConnectionFactory is a "
-                + factory.getClass().getName() + ", and only a LettuceConnectionFactory is replaced");
+        throw new IllegalStateException(
+                "No Lockstep instance is available: the application's RedisConnectionFactory is a "
+                        + factory.getClass().getName() + ", and only a LettuceConnectionFactory is replaced");
     }
 
     @Configuration(proxyBeanMethods = false)

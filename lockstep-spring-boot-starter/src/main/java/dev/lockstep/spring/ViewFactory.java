@@ -53,10 +53,9 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
                 && properties.staleness() == null
                 && properties.view() == null
                 && readFrom.equals(Optional.of(ReadFrom.UPSTREAM_PREFERRED))) {
-            log.warn(
-                    "With read-from=upstream-preferred, Lockstep reads only from the primary, and reads wait for"
-                            + " a failover. To read from a replica during a failover, set lockstep.view=primary-preferred."
-                            + " To keep waiting, set lockstep.view=primary");
+            log.warn("With read-from=upstream-preferred, Lockstep reads only from the primary, and reads wait for"
+                    + " a failover. To read from a replica during a failover, set lockstep.view=primary-preferred."
+                    + " To keep waiting, set lockstep.view=primary");
         }
         return new ViewFactory(properties, reads, builder -> {
             if (preferReplicas != null && !preferReplicas.isBlank()) {

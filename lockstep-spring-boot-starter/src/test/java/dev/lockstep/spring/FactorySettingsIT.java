@@ -73,7 +73,8 @@ class FactorySettingsIT {
                             blocking.set("key", "x");
                             assertThat(reactive.get("key").block()).isEqualTo("x");
                             factory.lockstep().close(); // shows that neither bypasses it
-                            assertThatThrownBy(() -> blocking.get("key")).hasMessageContaining("Lockstep instance is closed");
+                            assertThatThrownBy(() -> blocking.get("key"))
+                                    .hasMessageContaining("Lockstep instance is closed");
                             assertThatThrownBy(() -> reactive.get("key").block())
                                     .hasMessageContaining("Lockstep instance is closed");
                             if (factory.isClusterAware()) {

@@ -51,9 +51,8 @@ public final class Backup {
      */
     public static Backup of(Deployment source, Path folder) {
         if (source.database() != 0) {
-            throw new IllegalArgumentException(
-                    "The URI selects database " + source.database()
-                            + ", but a backup includes all databases; remove the database from the URI");
+            throw new IllegalArgumentException("The URI selects database " + source.database()
+                    + ", but a backup includes all databases; remove the database from the URI");
         }
         return new Backup(source, folder, new BackupOptions());
     }

@@ -54,7 +54,15 @@ public record BackupState(
             List<BackupState.Gap> gaps,
             long bytes,
             List<String> damage) {
-        this(deployment, oldest, latest, moments, gaps, bytes, damage, damage.stream().map(Message::verbatim).toList());
+        this(
+                deployment,
+                oldest,
+                latest,
+                moments,
+                gaps,
+                bytes,
+                damage,
+                damage.stream().map(Message::verbatim).toList());
     }
 
     /**

@@ -105,8 +105,9 @@ public final class Load {
                             + " separate");
         }
         if (next.selection().mergesDatabases()) {
-            throw new IllegalArgumentException("--map-database merges several databases into one, so key names could collide. Select"
-                    + " one of them with --databases");
+            throw new IllegalArgumentException(
+                    "--map-database merges several databases into one, so key names could collide. Select"
+                            + " one of them with --databases");
         }
         return new Load(source, next.target(), next.options(), loadOptions, listener);
     }

@@ -22,8 +22,8 @@ public record Member(int index, int count) {
     /** @throws IllegalArgumentException if a number is out of its range */
     public Member {
         if (count < 1 || count > MOST) {
-            throw new IllegalArgumentException("Invalid number of sync processes (members): " + count
-                    + "; expected 1 to " + MOST);
+            throw new IllegalArgumentException(
+                    "Invalid number of sync processes (members): " + count + "; expected 1 to " + MOST);
         }
         if (index < 0 || index >= count) {
             throw new IllegalArgumentException("Invalid member " + index + "/" + count
@@ -39,8 +39,7 @@ public record Member(int index, int count) {
     public static Member parse(String text) {
         Matcher matcher = TEXT_PATTERN.matcher(text);
         if (!matcher.matches()) {
-            throw new IllegalArgumentException(
-                    "Invalid member '" + text + "': expected INDEX/COUNT, such as 0/3");
+            throw new IllegalArgumentException("Invalid member '" + text + "': expected INDEX/COUNT, such as 0/3");
         }
         return new Member(Integer.parseInt(matcher.group(1)), Integer.parseInt(matcher.group(2)));
     }

@@ -50,7 +50,10 @@ public final class SyncMeters implements MeterBinder {
         gauge("lockstep.sync.lag.bytes", "Replication lag of the target in bytes", sum(Lane::lagBytes))
                 .baseUnit("bytes")
                 .register(registry);
-        gauge("lockstep.sync.lag.seconds", "Age of the oldest write not yet applied to the target", SyncMeters::lagSeconds)
+        gauge(
+                        "lockstep.sync.lag.seconds",
+                        "Age of the oldest write not yet applied to the target",
+                        SyncMeters::lagSeconds)
                 .baseUnit("seconds")
                 .register(registry);
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {

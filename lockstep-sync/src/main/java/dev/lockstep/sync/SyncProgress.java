@@ -74,7 +74,19 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
                 long lagMillis,
                 String trouble,
                 boolean isOnlyDelayed) {
-            this(shard, phase, snapshotBytes, snapshotTotal, keys, applied, written, units, lagMillis, trouble, isOnlyDelayed, Message.verbatim(trouble));
+            this(
+                    shard,
+                    phase,
+                    snapshotBytes,
+                    snapshotTotal,
+                    keys,
+                    applied,
+                    written,
+                    units,
+                    lagMillis,
+                    trouble,
+                    isOnlyDelayed,
+                    Message.verbatim(trouble));
         }
 
         /** Creates an entry with {@code isOnlyDelayed} set to false. */

@@ -258,8 +258,8 @@ public final class SyncSettings {
 
     private static long requireValidRate(long maxPerSecond) {
         if (maxPerSecond < 0) {
-            throw new IllegalArgumentException("The rate per second must not be negative (0 means unlimited), but was "
-                    + maxPerSecond);
+            throw new IllegalArgumentException(
+                    "The rate per second must not be negative (0 means unlimited), but was " + maxPerSecond);
         }
         return maxPerSecond;
     }
@@ -313,8 +313,10 @@ public final class SyncSettings {
                     + source + " has only one shard. Remove --member, or use a redis-cluster:// URI for the source");
         }
         if (options.existing == Existing.WIPE) {
-            throw new SyncException("--existing wipe cannot be combined with --member, because the flush would delete keys"
-                    + " that other sync processes have copied. Empty the target first, or use --existing" + " replace");
+            throw new SyncException(
+                    "--existing wipe cannot be combined with --member, because the flush would delete keys"
+                            + " that other sync processes have copied. Empty the target first, or use --existing"
+                            + " replace");
         }
         if (options.endsByCutOver) {
             throw new SyncException("A sync process started with --member cannot cut over on its own. Keep all members"

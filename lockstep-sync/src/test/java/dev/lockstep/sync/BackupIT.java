@@ -131,8 +131,8 @@ class BackupIT {
 
             Awaitility.await()
                     .atMost(RunningBackup.BOUND)
-                    .untilAsserted(() ->
-                            assertThat(running.warnings).anyMatch(text -> text.contains("because the replication ID of")));
+                    .untilAsserted(() -> assertThat(running.warnings)
+                            .anyMatch(text -> text.contains("because the replication ID of")));
         }
     }
 

@@ -132,11 +132,13 @@ class CutOverOrderIT {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             Copies.fill(source, "a:", 10, 10);
-            assertThatThrownBy(CutOverOrder.to(at(target))::give).hasMessageContaining("No sync is copying to this target");
+            assertThatThrownBy(CutOverOrder.to(at(target))::give)
+                    .hasMessageContaining("No sync is copying to this target");
             try (Sync sync = takingOrders(
                     Copies.slow(source, target, spool).copyName("a").include("a:*"),
                     Verify.between(at(source), at(target)).include("a:*").sharedTarget())) {
-                assertThatThrownBy(CutOverOrder.to(at(target))::give).hasMessageContaining("The target has the named copies [a]");
+                assertThatThrownBy(CutOverOrder.to(at(target))::give)
+                        .hasMessageContaining("The target has the named copies [a]");
                 CutOverOrder order = CutOverOrder.to(at(target)).copyName("a");
                 target.primary().command("SET", "a:3", "wrong");
                 OrderedCutOver first = order.give();
@@ -213,7 +215,8 @@ class CutOverOrderIT {
                     await().atMost(BOUND).until(() -> (Long) target.primary().command("PTTL", request) < 2_000);
                     replica.command("CLIENT", "UNPAUSE");
                     await().atMost(BOUND)
-                            .until(() -> logOfSync.stream().anyMatch(line -> line.matches(".*(has crashed|Pausing).*")));
+                            .until(() ->
+                                    logOfSync.stream().anyMatch(line -> line.matches(".*(has crashed|Pausing).*")));
                 };
                 assertThatThrownBy(CutOverOrder.to(at(target)).listener(atFirstLine(hang))::give)
                         .hasMessageEndingWith("Sync keeps running");
@@ -233,7 +236,8 @@ class CutOverOrderIT {
                     @Override
                     public void step(String line) {
                         logOfSync.add(line);
-                        if (line.contains("has all acknowledged") && target.primary().command("GET", "key:1") != null) {
+                        if (line.contains("has all acknowledged")
+                                && target.primary().command("GET", "key:1") != null) {
                             // Only the hand-over reads it, after the copier has stopped.
                             target.primary().command("HDEL", MetadataKeys.UNNAMED.checkpointKey(0), "1:sign:record");
                         }
@@ -241,7 +245,8 @@ class CutOverOrderIT {
                 });
                 CutOverOrder order = CutOverOrder.to(at(target));
                 target.primary().command("ACL", "SETUSER", "default", "-command");
-                assertThatThrownBy(order.comparePaused(true)::give).hasMessageContaining("not allowed to run COMMAND INFO");
+                assertThatThrownBy(order.comparePaused(true)::give)
+                        .hasMessageContaining("not allowed to run COMMAND INFO");
                 assertThat(logOfSync).noneMatch(line -> line.contains("Pausing"));
 
                 target.primary().command("ACL", "SETUSER", "default", "+command");

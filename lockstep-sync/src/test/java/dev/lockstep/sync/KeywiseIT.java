@@ -136,7 +136,8 @@ class KeywiseIT {
             run(target, "SET stale 1", "SET key:1 other");
             assertThat(between(source, target).preflight().findings())
                     .noneMatch(finding -> finding.weight() == Preflight.Weight.FAILS)
-                    .anyMatch(finding -> finding.message().contains("copied key by key. Changed keys are detected with CLIENT TRACKING"));
+                    .anyMatch(finding -> finding.message()
+                            .contains("copied key by key. Changed keys are detected with CLIENT TRACKING"));
             try (Sync sync = between(source, target).start()) {
                 followsEveryKindOfChange(sync, source, target);
 

@@ -228,7 +228,9 @@ class MappingIT {
                     .existing(Existing.WIPE)
                     .mapDatabase(2, 0)
                     .mapPrefix("old:", "new:");
-            String[] named = {"'twice' exists in both databases 0 and 2", "'old:1' and 'new:1' would both become 'new:1'"};
+            String[] named = {
+                "'twice' exists in both databases 0 and 2", "'old:1' and 'new:1' would both become 'new:1'"
+            };
             assertThat(settings.preflight().obstacles().toString()).contains(named);
             assertThatThrownBy(settings::start).hasMessageContainingAll(named);
             assertThat(contents(target, 1, key -> key)).containsOnlyKeys("0 mine", "functions");

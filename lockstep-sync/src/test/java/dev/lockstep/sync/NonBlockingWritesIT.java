@@ -267,7 +267,8 @@ class NonBlockingWritesIT {
             target.primary().command("CONFIG", "SET", "maxmemory", "" + maxBytes);
             Copies.awaitInStep(sync, BOUND);
 
-            assertThat(warnings).anyMatch(warning -> warning.contains("does not have enough memory to write the value in chunks"));
+            assertThat(warnings)
+                    .anyMatch(warning -> warning.contains("does not have enough memory to write the value in chunks"));
         }
         assertEqual();
     }

@@ -165,7 +165,8 @@ class PreflightIT {
             String to = target.uri().replace("redis://", "redis://some:secret@") + Copies.SLOW;
             assertThat(texts(settings(from, to).preflight(), Preflight.Weight.FAILS))
                     .hasSize(1)
-                    .anyMatch(text -> text.matches("On target server \\S+, user 'some' is not allowed to run wait, restore.*"))
+                    .anyMatch(text ->
+                            text.matches("On target server \\S+, user 'some' is not allowed to run wait, restore.*"))
                     .noneMatch(text -> text.contains("secret"));
 
             assertThat(texts(settings(from, to).preflight(), Preflight.Weight.WARNING))
@@ -178,8 +179,9 @@ class PreflightIT {
 
             source.primary().command("ACL", "SETUSER", "some", "+psync");
             assertThat(texts(settings(from, to).preflight(), Preflight.Weight.WARNING))
-                    .anyMatch(text -> text.contains("user 'some' is not allowed to run dump, memory: a key that diverges")
-                            && text.endsWith("SETUSER: +dump +memory"));
+                    .anyMatch(
+                            text -> text.contains("user 'some' is not allowed to run dump, memory: a key that diverges")
+                                    && text.endsWith("SETUSER: +dump +memory"));
 
             // Without the right to ACL DRYRUN, a discarded transaction shows the missing rights.
             for (LocalDeployment each : List.of(source, target)) {
@@ -188,7 +190,8 @@ class PreflightIT {
             Preflight blind = settings(from, to).preflight();
             assertThat(texts(blind, Preflight.Weight.FAILS))
                     .hasSize(1)
-                    .allMatch(text -> text.matches("On target server \\S+, the user is not allowed to run wait, restore.*"));
+                    .allMatch(text ->
+                            text.matches("On target server \\S+, the user is not allowed to run wait, restore.*"));
             assertThat(texts(blind, Preflight.Weight.OK)).anyMatch(text -> text.contains("The source supports PSYNC"));
             assertThat(blind.findings()).noneMatch(finding -> finding.message().contains("is allowed to run replconf"));
             assertThat(target.primary().command("DBSIZE")).isEqualTo(0L);

@@ -101,9 +101,7 @@ class SpoolFaultsIT {
             LocalServer server = target.primary();
             server.pause();
             fill(10_000, "a");
-            awaitTrouble(
-                    sync,
-                    "Replication from 127.0.0.1:" + source.primary().port() + " is paused: ");
+            awaitTrouble(sync, "Replication from 127.0.0.1:" + source.primary().port() + " is paused: ");
             server.resume();
             Copies.awaitInStep(sync, BOUND);
             SyncIT.assertEqual(source, target);

@@ -164,7 +164,9 @@ class StartChecksIT {
                         .closeAt("REPLCONF", "CLIENT TRACKING")
                         .start(source.primary())) {
             assertThat(between(proxy.uri(), target.uri()).preflight().toString())
-                    .contains("closes the connection when it receives REPLCONF", "Changed keys are detected with keyspace events");
+                    .contains(
+                            "closes the connection when it receives REPLCONF",
+                            "Changed keys are detected with keyspace events");
         }
     }
 
@@ -246,7 +248,10 @@ class StartChecksIT {
 
             target.primary().command("ACL", "SETUSER", "default", "-type", "-client|tracking");
             Preflight found = cutOver.writesStopped(true).preflight();
-            assertThat(found.obstacles()).singleElement().asString().contains("The comparison is not allowed to run type");
+            assertThat(found.obstacles())
+                    .singleElement()
+                    .asString()
+                    .contains("The comparison is not allowed to run type");
             assertThat(found.toString()).contains("Cannot track key changes");
         }
     }

@@ -142,7 +142,9 @@ class TargetIdentityIT {
             assertThat(other.primary().command("DBSIZE")).isEqualTo(10L);
 
             Files.writeString(pinFile(), "");
-            assertThatThrownBy(pinned::start).isInstanceOf(SyncException.class).hasMessageContaining("Cannot read the file");
+            assertThatThrownBy(pinned::start)
+                    .isInstanceOf(SyncException.class)
+                    .hasMessageContaining("Cannot read the file");
 
             Files.delete(pinFile());
             Copies.inStep(pinned, BOUND).close();

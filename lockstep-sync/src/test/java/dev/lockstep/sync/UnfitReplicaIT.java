@@ -130,7 +130,8 @@ class UnfitReplicaIT {
                 replica.command("SET", "later", "1");
                 await().atMost(BOUND).until(() -> log.hasLineWith(":" + replica.port() + " was promoted in place of"));
                 former.restartEmpty();
-                await().atMost(BOUND).until(() -> log.hasLineWith(":" + former.port() + " is responding as a primary again"));
+                await().atMost(BOUND)
+                        .until(() -> log.hasLineWith(":" + former.port() + " is responding as a primary again"));
 
                 Copies.awaitInStep(sync, BOUND);
                 assertThat(target.primary().command("GET", "later")).isEqualTo("1");

@@ -43,7 +43,8 @@ public final class SlotTable {
      * @throws IllegalArgumentException if the text is no such answer, with what was seen
      */
     public static SlotTable parse(String clusterNodes) {
-        return new SlotTable(ClusterNodes.parse(clusterNodes).ownerIdsBySlot(), NodeLine.movingSlots(clusterNodes), clusterNodes);
+        return new SlotTable(
+                ClusterNodes.parse(clusterNodes).ownerIdsBySlot(), NodeLine.movingSlots(clusterNodes), clusterNodes);
     }
 
     /** The id of the node that is said to own a slot from 0 to 16383; null if the slot has no owner. */
@@ -56,7 +57,12 @@ public final class SlotTable {
     /** What the reporting node says about the owner of a slot; null if the slot has no owner. */
     public @Nullable NodeLine ownerLine(int slot) {
         String prefix = owner(slot) + " ";
-        return clusterNodes.lines().filter(line -> line.startsWith(prefix)).findFirst().map(NodeLine::parse).orElse(null);
+        return clusterNodes
+                .lines()
+                .filter(line -> line.startsWith(prefix))
+                .findFirst()
+                .map(NodeLine::parse)
+                .orElse(null);
     }
 
     /** Slot 0, and each slot whose owner differs from that of the slot before it. */

@@ -114,8 +114,8 @@ class GreenIT {
                 assertThat(until(watch, "replica-lagging", 1).get(0).server()).endsWith(":" + lagging.port());
 
                 gone.kill();
-                watch.untilDeployment(now ->
-                        now.findings().stream().anyMatch(issue -> issue.seen().contains(" is missing: it has not been connected")));
+                watch.untilDeployment(now -> now.findings().stream()
+                        .anyMatch(issue -> issue.seen().contains(" is missing: it has not been connected")));
             }
             servers.primary().command("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu");
             try (Watching watch = watch(servers, strict)) {

@@ -23,8 +23,7 @@ public final class Outage {
             Thread.sleep(WARM_UP);
             stage.shops().forEach(shop -> shop.diary().beginAgain());
             Page page = new Page(stage, PORT);
-            System.out.println(
-                    "Open " + page.address() + " in a browser. Ctrl-C stops the shops and all servers.");
+            System.out.println("Open " + page.address() + " in a browser. Ctrl-C stops the shops and all servers.");
         } catch (IOException | RuntimeException e) {
             System.err.println("Cannot start the shops: " + e);
             System.exit(1);

@@ -121,7 +121,11 @@ final class Page implements AutoCloseable {
     /** Answers with the new price in the database of each shop. */
     private void raise(HttpExchange exchange) throws IOException {
         if (!isFromAButton(exchange)) {
-            answer(exchange, 403, "text/plain", "The price can only be raised with the button on the page".getBytes(UTF_8));
+            answer(
+                    exchange,
+                    403,
+                    "text/plain",
+                    "The price can only be raised with the button on the page".getBytes(UTF_8));
             return;
         }
         Map<String, Object> prices = new LinkedHashMap<>();
@@ -131,7 +135,11 @@ final class Page implements AutoCloseable {
 
     private void kill(HttpExchange exchange) throws IOException {
         if (!isFromAButton(exchange)) {
-            answer(exchange, 403, "text/plain", "The primary can only be killed with the button on the page".getBytes(UTF_8));
+            answer(
+                    exchange,
+                    403,
+                    "text/plain",
+                    "The primary can only be killed with the button on the page".getBytes(UTF_8));
         } else if (!stage.isWhole()) {
             answer(
                     exchange,

@@ -128,7 +128,8 @@ enum Fault {
             }
             sleep(Duration.ofMillis(100));
         }
-        throw new IllegalStateException("Timed out after " + RECOVERY_TIMEOUT.toSeconds() + " s waiting for " + what, lastError);
+        throw new IllegalStateException(
+                "Timed out after " + RECOVERY_TIMEOUT.toSeconds() + " s waiting for " + what, lastError);
     }
 
     static void sleep(Duration time) {

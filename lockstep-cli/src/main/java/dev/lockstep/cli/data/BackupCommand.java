@@ -198,7 +198,8 @@ public final class BackupCommand implements Callable<Integer> {
 
     private Backup configureBackup(Output output) {
         common.rejectOptions(
-                moment == null ? List.of() : INCOMPATIBLE_WITH_MOMENT, "--moment; set it on the running backup instead");
+                moment == null ? List.of() : INCOMPATIBLE_WITH_MOMENT,
+                "--moment; set it on the running backup instead");
         if (from == null) {
             throw common.usageError("Missing required option: '--from=URI'");
         }
@@ -226,7 +227,8 @@ public final class BackupCommand implements Callable<Integer> {
             backup = backup.psyncCommand(each.node(), each.name());
         }
         if (hookProgram != null && !(Files.isRegularFile(hookProgram) && Files.isExecutable(hookProgram))) {
-            throw common.usageError("--after must be the path of an executable file. To pass arguments, use a wrapper script");
+            throw common.usageError(
+                    "--after must be the path of an executable file. To pass arguments, use a wrapper script");
         }
         backup = hookProgram == null
                 ? backup
@@ -249,7 +251,8 @@ public final class BackupCommand implements Callable<Integer> {
         output.event(
                 Level.WARN,
                 "--keep " + number + " has no unit, so it would mean " + number
-                        + "s. To be safe, no backup files will be deleted. Use " + number + "d for days, or " + number + "s for seconds");
+                        + "s. To be safe, no backup files will be deleted. Use " + number + "d for days, or " + number
+                        + "s for seconds");
         return backup.delete(false);
     }
 

@@ -76,8 +76,8 @@ public final class CutOverCommand implements Callable<Integer> {
     @Option(
             names = "--hold",
             paramLabel = "TIME",
-            description = "How long to keep writes on the source paused after the cut-over, at least 10s."
-                    + " Default: 60s.",
+            description =
+                    "How long to keep writes on the source paused after the cut-over, at least 10s." + " Default: 60s.",
             order = 3)
     private Duration extraPause = Duration.ofMinutes(1);
 
@@ -169,8 +169,7 @@ public final class CutOverCommand implements Callable<Integer> {
     }
 
     private int promote(Output output) throws Exception {
-        common.rejectOptions(
-                List.of("--hold", "--no-pause", "--quiet-for", "--compare-paused"), "--source-lost");
+        common.rejectOptions(List.of("--hold", "--no-pause", "--quiet-for", "--compare-paused"), "--source-lost");
         Promotion promotion = common.validate(
                 () -> (copyName == null ? Promotion.of(to) : Promotion.of(to).copyName(copyName))
                         .dryRun(dryRun)
@@ -184,7 +183,8 @@ public final class CutOverCommand implements Callable<Integer> {
         return StopSignal.run(
                 ExitCode.INTERRUPTED,
                 task,
-                () -> output.progress("Interrupted. Run the command again before you switch the application to the target."));
+                () -> output.progress(
+                        "Interrupted. Run the command again before you switch the application to the target."));
     }
 
     /** The name of sync's key for slot 0, with which the names of its other keys in that slot begin. */

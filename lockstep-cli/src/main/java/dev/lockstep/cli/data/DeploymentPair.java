@@ -49,7 +49,8 @@ final class DeploymentPair {
     Deployment from() {
         Deployment deployment = from.deployment();
         if (deployment == null) {
-            throw new IllegalArgumentException("Invalid value for --from: expected a deployment, not files. Load the files with sync first");
+            throw new IllegalArgumentException(
+                    "Invalid value for --from: expected a deployment, not files. Load the files with sync first");
         }
         return deployment;
     }

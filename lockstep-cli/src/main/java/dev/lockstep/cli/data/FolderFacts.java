@@ -56,9 +56,7 @@ record FolderFacts(
             boolean ok = !time.plus(maxAge).isBefore(now);
             if (ok && staleReason.isPresent()) {
                 return new AgeCheck(
-                        false,
-                        time.toString(),
-                        "the latest restore point is usable, but stale: " + staleReason.get());
+                        false, time.toString(), "the latest restore point is usable, but stale: " + staleReason.get());
             }
             return new AgeCheck(
                     ok,

@@ -60,8 +60,8 @@ final class KeptKeysFile implements Closeable {
         try (InputStream in = Files.newInputStream(path)) {
             String start = new String(in.readNBytes(HEADER.length()), StandardCharsets.UTF_8);
             if (!start.isEmpty() && !start.equals(HEADER)) {
-                throw new IllegalArgumentException(
-                        "--kept-keys would overwrite " + path + ", which is not a --kept-keys report. Choose another file");
+                throw new IllegalArgumentException("--kept-keys would overwrite " + path
+                        + ", which is not a --kept-keys report. Choose another file");
             }
         }
     }

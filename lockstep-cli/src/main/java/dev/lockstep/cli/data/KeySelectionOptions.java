@@ -90,7 +90,8 @@ final class KeySelectionOptions {
 
     private static int parseDatabase(String pair, int side) {
         if (!pair.matches("\\s*\\d{1,9}\\s*=\\s*\\d{1,9}\\s*")) {
-            throw new IllegalArgumentException("Invalid value '" + pair + "' for --map-database: expected two numbers, such as 2=0");
+            throw new IllegalArgumentException(
+                    "Invalid value '" + pair + "' for --map-database: expected two numbers, such as 2=0");
         }
         return Integer.parseInt(pair.split("=", -1)[side].strip());
     }
@@ -98,8 +99,9 @@ final class KeySelectionOptions {
     private static String parsePrefix(String pair, int side) {
         String[] parts = pair.split("=", -1);
         if (parts.length != 2) {
-            throw new IllegalArgumentException("Invalid value '" + pair + "' for --map-prefix: expected OLD=NEW, such as old:=new:."
-                    + " Write an equals sign within a prefix as \\x3d");
+            throw new IllegalArgumentException(
+                    "Invalid value '" + pair + "' for --map-prefix: expected OLD=NEW, such as old:=new:."
+                            + " Write an equals sign within a prefix as \\x3d");
         }
         return parts[side];
     }

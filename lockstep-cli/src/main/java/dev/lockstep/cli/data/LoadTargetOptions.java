@@ -50,8 +50,7 @@ final class LoadTargetOptions {
         }
         Path path = keptKeysFile;
         if (path != null && !keepExisting) {
-            throw common.usageError(
-                    "--kept-keys requires --existing keep");
+            throw common.usageError("--kept-keys requires --existing keep");
         }
         try (KeptKeysFile file = path == null ? null : common.validate(() -> new KeptKeysFile(path))) {
             if (file != null) {

@@ -183,7 +183,8 @@ public final class RestoreCommand implements Callable<Integer> {
             } else if (into != null && to == null) {
                 facts = restoreToFolders(into, progress);
             } else {
-                throw common.usageError("Specify either --to URI or --into DIR, or use --list to see the restore points");
+                throw common.usageError(
+                        "Specify either --to URI or --into DIR, or use --list to see the restore points");
             }
             output.result(facts, facts::print);
             LoadFacts load = facts.load();
@@ -221,8 +222,9 @@ public final class RestoreCommand implements Callable<Integer> {
     private RestoreFacts restoreToFolders(Path folders, LoadProgress progress) throws InterruptedException {
         common.rejectOptions(TARGET_ONLY_OPTIONS, "--into, which writes the data unchanged; use --to instead");
         if (expiry == Expiry.AS_THEN) {
-            throw common.usageError("--expiry as-then cannot be used with --into, which keeps the original expiry times;"
-                    + " use --to instead");
+            throw common.usageError(
+                    "--expiry as-then cannot be used with --into, which keeps the original expiry times;"
+                            + " use --to instead");
         }
         // False: --salvage is not available with --into.
         Restore restore = until.resolve(folder, false);

@@ -72,14 +72,12 @@ record RestoreFacts(
         } else if (load != null && !load.damage().isEmpty()) {
             output.line("Partial restore: some data of restore point " + when + " is corrupt.");
         } else if (exact) {
-            output.line(
-                    "Restore point: '" + name + "', " + when + ", consistent across all shards.");
+            output.line("Restore point: '" + name + "', " + when + ", consistent across all shards.");
         } else if (name != null) {
-            output.line(
-                    "Restore point: '" + name + "', " + when + ", marked automatically when the backup detected a key loss.");
+            output.line("Restore point: '" + name + "', " + when
+                    + ", marked automatically when the backup detected a key loss.");
         } else {
-            output.line("Restore point: " + when
-                    + ", accurate to a few milliseconds on each shard.");
+            output.line("Restore point: " + when + ", accurate to a few milliseconds on each shard.");
         }
     }
 

@@ -84,8 +84,7 @@ final class ServiceOptions {
             throw new IllegalArgumentException("--verify-rate requires --verify-every");
         }
         if (verifyRate < 1) {
-            throw new IllegalArgumentException(
-                    "--verify-rate must be positive, but was " + verifyRate);
+            throw new IllegalArgumentException("--verify-rate must be positive, but was " + verifyRate);
         }
         return verifyRate;
     }

@@ -307,7 +307,8 @@ public final class SyncCommand implements Callable<Integer> {
         if (common.isGiven("--member") && cutOver) {
             throw common.usageError(
                     "--cut-over cannot be used with --member, because one write pause must cover all sync"
-                            + " processes. Leave them running, and use '" + Output.commandName() + " cut-over --to TARGET'");
+                            + " processes. Leave them running, and use '" + Output.commandName()
+                            + " cut-over --to TARGET'");
         }
         if (common.isGiven("--member") && existing == Existing.WIPE) {
             throw common.usageError(
@@ -394,7 +395,8 @@ public final class SyncCommand implements Callable<Integer> {
                     service.stopComparing();
                 }
                 if (cutOverResult.isPresent() && serviceOptions.isLogEnabled()) {
-                    log.info("Cut-over complete; sync has ended. If restarted, it will refuse to overwrite this target");
+                    log.info(
+                            "Cut-over complete; sync has ended. If restarted, it will refuse to overwrite this target");
                     return ExitCode.OK;
                 }
                 // With --cut-over, the copy has caught up, so cut over now. Otherwise report the ordered cut-over, if

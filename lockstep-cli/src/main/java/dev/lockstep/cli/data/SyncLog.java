@@ -152,7 +152,7 @@ final class SyncLog implements SyncListener, CutOverListener {
             case CATCH_UP, LIVE ->
                 "the target has all writes up to replication offset " + progress.applied()
                         + "; the next run resumes there if the spool directory or the source's replication"
-                                + " backlog still has the later writes";
+                        + " backlog still has the later writes";
         };
     }
 }

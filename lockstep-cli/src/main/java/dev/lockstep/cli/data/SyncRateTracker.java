@@ -1,10 +1,10 @@
 package dev.lockstep.cli.data;
 
-import dev.lockstep.topology.Message.Separator;
-import dev.lockstep.topology.Message;
 import dev.lockstep.cli.data.SyncFacts.ShardFacts;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.watch.CopyState;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -87,7 +87,10 @@ final class SyncRateTracker {
         // The problem of the first shard that is held up, if any.
         Message problem = current.lanes().stream()
                 .filter(SyncProgress.Lane::isHindered)
-                .map(shard -> Message.join(Separator.COLON, Message.verbatim(shards.size() > 1 ? shard.shard() : ""), shard.problemMessage()))
+                .map(shard -> Message.join(
+                        Separator.COLON,
+                        Message.verbatim(shards.size() > 1 ? shard.shard() : ""),
+                        shard.problemMessage()))
                 .findFirst()
                 .orElse(null);
         return new CopyState(

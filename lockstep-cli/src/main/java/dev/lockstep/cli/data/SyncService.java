@@ -73,7 +73,8 @@ final class SyncService implements AutoCloseable {
             SyncMeters.of(running).bindTo(registry);
             if (!member.isOnly()) {
                 Gauge.builder("lockstep.sync.members", member::count)
-                        .description("Number of processes that share this sync; the member label identifies this process")
+                        .description(
+                                "Number of processes that share this sync; the member label identifies this process")
                         .tag("member", Integer.toString(member.index()))
                         .register(registry);
             }

@@ -25,11 +25,12 @@ final class SyncText {
 
     static List<AttributedString> lines(SyncFacts facts) {
         List<AttributedString> lines = new ArrayList<>();
-        lines.add(new AttributedString("Source: " + facts.from() + "  Target: " + facts.to() + member(facts) + "  Elapsed: "
-                + formatSeconds(facts.elapsedMillis() / MILLIS_PER_SECOND)));
+        lines.add(new AttributedString("Source: " + facts.from() + "  Target: " + facts.to() + member(facts)
+                + "  Elapsed: " + formatSeconds(facts.elapsedMillis() / MILLIS_PER_SECOND)));
         lines.add(AttributedString.EMPTY);
         // A title that starts with '>' aligns its column to the right.
-        Table table = new Table("SHARD", "PHASE", ">SNAPSHOT", ">KEYS", ">RATE", ">ETA", ">LAG", ">LAG TIME", "PROBLEM");
+        Table table =
+                new Table("SHARD", "PHASE", ">SNAPSHOT", ">KEYS", ">RATE", ">ETA", ">LAG", ">LAG TIME", "PROBLEM");
         for (ShardFacts shard : facts.shards()) {
             table.row(
                     shard.shard(),

@@ -141,8 +141,8 @@ public final class VerifyCommand implements Callable<Integer> {
             names = "--lose",
             paramLabel = "WHAT",
             split = ",",
-            description = "The --lose value used for sync. With field-expiry, the TTLs of hash fields are not"
-                    + " compared.",
+            description =
+                    "The --lose value used for sync. With field-expiry, the TTLs of hash fields are not" + " compared.",
             order = 10)
     private String[] droppedFeatures = {};
 

@@ -84,8 +84,7 @@ public final class DrillCommand implements Callable<Integer> {
     @Option(
             names = "--picture",
             paramLabel = "FILE",
-            description =
-                    "Also write the timeline as an SVG image (light and dark themes).",
+            description = "Also write the timeline as an SVG image (light and dark themes).",
             order = 20)
     private @Nullable Path picture;
 
@@ -160,8 +159,8 @@ public final class DrillCommand implements Callable<Integer> {
     private void checkPicture() {
         DrillOptions.Workload workload = options.workload();
         if (picture != null && workload != DrillOptions.Workload.CLIENT) {
-            throw new IllegalArgumentException("--picture is not supported with --workload " + workload.id()
-                    + "; the report includes a timeline");
+            throw new IllegalArgumentException(
+                    "--picture is not supported with --workload " + workload.id() + "; the report includes a timeline");
         }
         if (picture != null && campaignSize != null) {
             throw new IllegalArgumentException(

@@ -66,18 +66,16 @@ final class DrillOptions {
     @Option(
             names = "--endpoint",
             paramLabel = "MODEL",
-            description =
-                    "Endpoint to simulate with --topology endpoint: elasticache, azure, envoy, plain or service"
-                            + " (Kubernetes). An unknown name prints the full list. Default: elasticache.",
+            description = "Endpoint to simulate with --topology endpoint: elasticache, azure, envoy, plain or service"
+                    + " (Kubernetes). An unknown name prints the full list. Default: elasticache.",
             order = 1)
     private @Nullable String endpoint;
 
     @Option(
             names = "--source",
             paramLabel = "KIND",
-            description =
-                    "Source topology for --workload sync: standalone, sentinel or cluster. Default: chosen by the"
-                            + " seed.",
+            description = "Source topology for --workload sync: standalone, sentinel or cluster. Default: chosen by the"
+                    + " seed.",
             order = 9)
     private @Nullable String source;
 
@@ -125,18 +123,18 @@ final class DrillOptions {
     @Option(
             names = "--faults",
             paramLabel = "LIST",
-            description =
-                    "Comma-separated faults to choose from; an unknown name prints the list. Default: all. With"
-                            + " --workload sync: usual (all except empty-source, exchange-source and lag faults)."
-                            + " With --workload database: primary faults and slot migrations. Atomic and cancelled"
-                            + " migrations run only if listed.",
+            description = "Comma-separated faults to choose from; an unknown name prints the list. Default: all. With"
+                    + " --workload sync: usual (all except empty-source, exchange-source and lag faults)."
+                    + " With --workload database: primary faults and slot migrations. Atomic and cancelled"
+                    + " migrations run only if listed.",
             order = 3)
     private @Nullable String faults;
 
     @Option(
             names = "--seed",
             paramLabel = "N",
-            description = "Random seed for the faults and the workload. The same seed gives the same schedule. Default: 1.",
+            description =
+                    "Random seed for the faults and the workload. The same seed gives the same schedule. Default: 1.",
             order = 4)
     private @Nullable Long seed;
 
@@ -213,9 +211,8 @@ final class DrillOptions {
 
     @Option(
             names = "--follow",
-            description =
-                    "With --workload database, test a cache that is invalidated from the database's change log"
-                            + " instead of by its writers.",
+            description = "With --workload database, test a cache that is invalidated from the database's change log"
+                    + " instead of by its writers.",
             order = 17)
     private boolean follow;
 
@@ -252,8 +249,9 @@ final class DrillOptions {
                             + " add --database-driver with the jar of mariadb-java-client or mysql-connector-j");
         }
         if (databaseBin == null && DrillOptions.class.getResource(POSTGRESQL_RESOURCE) == null) {
-            throw new IllegalArgumentException("--workload database requires PostgreSQL, which this package does not include;"
-                    + " use the full jar: java -jar lockstep.jar drill --workload database");
+            throw new IllegalArgumentException(
+                    "--workload database requires PostgreSQL, which this package does not include;"
+                            + " use the full jar: java -jar lockstep.jar drill --workload database");
         }
         // FOLLOWED and USUAL are the default setups with and without --follow.
         return new DatabaseSetup(
@@ -327,7 +325,8 @@ final class DrillOptions {
 
     private void rejectIfSet(String option, @Nullable Object value, String advice) {
         if (value != null) {
-            throw new IllegalArgumentException(option + " is not supported with --workload " + workload + "; " + advice);
+            throw new IllegalArgumentException(
+                    option + " is not supported with --workload " + workload + "; " + advice);
         }
     }
 

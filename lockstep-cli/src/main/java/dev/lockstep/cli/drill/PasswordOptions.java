@@ -22,7 +22,8 @@ final class PasswordOptions {
             names = "--password-file",
             paramLabel = "FILE",
             order = 12,
-            description = "File whose first line is the password for the data nodes. Must not be writable by other users.")
+            description =
+                    "File whose first line is the password for the data nodes. Must not be writable by other users.")
     private @Nullable Path passwordFile;
 
     @Option(
@@ -36,7 +37,8 @@ final class PasswordOptions {
             names = "--sentinel-password-file",
             paramLabel = "FILE",
             order = 14,
-            description = "File whose first line is the password for the sentinels. Must not be writable by other users.")
+            description =
+                    "File whose first line is the password for the sentinels. Must not be writable by other users.")
     private @Nullable Path sentinelPasswordFile;
 
     /** The data nodes' password: from the option, else from the file, else from the variable that redis-cli reads. */
@@ -59,11 +61,13 @@ final class PasswordOptions {
     private static @Nullable String fromOptionOrFile(
             String option, @Nullable String value, @Nullable Path file, Output output) {
         if (value != null && file != null) {
-            throw new IllegalArgumentException(option + " and " + option + "-file are mutually exclusive; specify only one");
+            throw new IllegalArgumentException(
+                    option + " and " + option + "-file are mutually exclusive; specify only one");
         }
         if (value != null) {
-            output.progress("Warning: a password passed with " + option + " is visible to other users in the process list; use "
-                    + option + "-file" + (option.equals("--password") ? " or REDISCLI_AUTH." : "."));
+            output.progress(
+                    "Warning: a password passed with " + option + " is visible to other users in the process list; use "
+                            + option + "-file" + (option.equals("--password") ? " or REDISCLI_AUTH." : "."));
         }
         return file == null ? value : new SecretFile(option + "-file", file, "with " + option).read();
     }

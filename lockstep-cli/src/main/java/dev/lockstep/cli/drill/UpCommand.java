@@ -53,8 +53,7 @@ public final class UpCommand implements Callable<Integer> {
     @Option(
             names = "--shards",
             paramLabel = "N",
-            description =
-                    "Number of cluster shards. Automatic failover requires at least 3.",
+            description = "Number of cluster shards. Automatic failover requires at least 3.",
             order = 0)
     private @Nullable Integer shards;
 
@@ -71,19 +70,15 @@ public final class UpCommand implements Callable<Integer> {
     @Option(
             names = "--port",
             paramLabel = "PORT",
-            description =
-                    "Port of the standalone server, the first sentinel or the first cluster node; the others use"
-                            + " consecutive ports. Default: 6379, 26379 or 7000, or free ports if these are in use.",
+            description = "Port of the standalone server, the first sentinel or the first cluster node; the others use"
+                    + " consecutive ports. Default: 6379, 26379 or 7000, or free ports if these are in use.",
             order = 3)
     private @Nullable Integer port;
 
     @Mixin
     private final PasswordOptions secrets = new PasswordOptions();
 
-    @Option(
-            names = "--tls",
-            description = "Accept only TLS connections, using generated certificates.",
-            order = 15)
+    @Option(names = "--tls", description = "Accept only TLS connections, using generated certificates.", order = 15)
     private boolean tls;
 
     @Option(

@@ -66,7 +66,8 @@ final class AcceptOption {
                 Instant end = now.plus(new DurationConverter().convert(parts.group(5)))
                         .truncatedTo(ChronoUnit.SECONDS);
                 throw new IllegalArgumentException("--accept " + code
-                        + ": 'for' is not supported, because the period would restart with every run. Use 'until " + end + "'");
+                        + ": 'for' is not supported, because the period would restart with every run. Use 'until " + end
+                        + "'");
             }
             return new Acceptance(
                     parts.group(1),
@@ -77,7 +78,7 @@ final class AcceptOption {
             throw new IllegalArgumentException(
                     "--accept " + code
                             + " has an invalid end date. Expected a value such as 'until 2027-01-15' or 'until"
-                                    + " 2027-01-15T18:00Z'",
+                            + " 2027-01-15T18:00Z'",
                     e);
         }
     }

@@ -28,11 +28,7 @@ final class AlarmOptions {
             order = 10)
     private @Nullable String command;
 
-    @Option(
-            names = "--alarm-url",
-            paramLabel = "URL",
-            description = "POST each alarm as JSON to this URL.",
-            order = 11)
+    @Option(names = "--alarm-url", paramLabel = "URL", description = "POST each alarm as JSON to this URL.", order = 11)
     private @Nullable String url;
 
     @Option(
@@ -54,8 +50,7 @@ final class AlarmOptions {
 
     WatchSettings addTo(WatchSettings settings) {
         if (test && services.isEmpty() && command == null && url == null) {
-            throw new IllegalArgumentException(
-                    "--test-alarm requires a receiver, such as --alarm slack=file:PATH");
+            throw new IllegalArgumentException("--test-alarm requires a receiver, such as --alarm slack=file:PATH");
         }
         if (command != null) {
             settings.alarmCommand(command);

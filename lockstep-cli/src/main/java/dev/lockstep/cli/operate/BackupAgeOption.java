@@ -1,10 +1,10 @@
 package dev.lockstep.cli.operate;
 
-import dev.lockstep.topology.Message;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.topology.Message;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -49,7 +49,8 @@ final class BackupAgeOption {
                 state.latest().orElse(null),
                 state.bytes(),
                 state.gaps().size(),
-                state.damage(), state.damageMessages());
+                state.damage(),
+                state.damageMessages());
     }
 
     /** Converts the state of the backup's upload. {@code reaches} is the time up to which the uploaded copy is complete. */

@@ -130,7 +130,11 @@ record DeploymentStatus(
             String severity,
             String kind,
             @Nullable String shard,
-            @Nullable String server, String text, boolean awaitsFailover, @JsonIgnore String advice, @JsonIgnore boolean failoverExpected) {
+            @Nullable String server,
+            String text,
+            boolean awaitsFailover,
+            @JsonIgnore String advice,
+            @JsonIgnore boolean failoverExpected) {
 
         boolean isError() {
             return severity.equals(lowerCase(Severity.ERROR));
@@ -176,7 +180,14 @@ record DeploymentStatus(
 
     private static FindingStatus finding(Finding finding) {
         return new FindingStatus(
-                lowerCase(finding.severity()), finding.code(), finding.shard(), finding.server(), finding.seen(), finding.awaitsFailover(), finding.fixSummary(), finding.failoverExpected());
+                lowerCase(finding.severity()),
+                finding.code(),
+                finding.shard(),
+                finding.server(),
+                finding.seen(),
+                finding.awaitsFailover(),
+                finding.fixSummary(),
+                finding.failoverExpected());
     }
 
     private static String lowerCase(Severity severity) {

@@ -1,8 +1,5 @@
 package dev.lockstep.cli.operate;
 
-import org.jspecify.annotations.Nullable;
-import java.util.stream.Collectors;
-import dev.lockstep.doctor.Finding;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.DeploymentConverter;
@@ -12,6 +9,7 @@ import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Doctor;
+import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Report;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Deployment;
@@ -20,7 +18,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
@@ -69,14 +69,17 @@ public final class DoctorCommand implements Callable<Integer> {
             description = "Explain a check. With a URI, also show its findings in full.")
     private @Nullable String explain;
 
-    @Option(names = "--fix-script", description = "Print the fixes as a shell script. Risky commands are commented out.")
+    @Option(
+            names = "--fix-script",
+            description = "Print the fixes as a shell script. Risky commands are commented out.")
     private boolean fixScript;
 
     @Option(
             names = "--format",
             paramLabel = "FORMAT",
-            description = "Report format: short, long (with commands, safe to paste into a shell) or auto. Default: auto (short on a"
-                    + " terminal).")
+            description =
+                    "Report format: short, long (with commands, safe to paste into a shell) or auto. Default: auto (short on a"
+                            + " terminal).")
     private Format format = Format.AUTO;
 
     @Option(
@@ -105,13 +108,17 @@ public final class DoctorCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        List<String> forms = Stream.of("--json", "--explain", "--fix-script", "--format").filter(common::isGiven).toList();
+        List<String> forms = Stream.of("--json", "--explain", "--fix-script", "--format")
+                .filter(common::isGiven)
+                .toList();
         if (forms.size() > 1) {
             throw common.usageError(String.join(" and ", forms) + " cannot be combined");
         }
         if (explain != null && Doctor.explain(explain).isEmpty()) {
             throw common.usageError("Unknown code for --explain. Expected one of: "
-                    + Stream.concat(Doctor.codes().stream(), BackupReport.CODES.stream()).sorted().collect(Collectors.joining(", ")));
+                    + Stream.concat(Doctor.codes().stream(), BackupReport.CODES.stream())
+                            .sorted()
+                            .collect(Collectors.joining(", ")));
         }
         if (deployments.isEmpty()) {
             if (explain == null) {
@@ -146,7 +153,8 @@ public final class DoctorCommand implements Callable<Integer> {
         List<BackupReport> backups = backupFolders.stream()
                 .map(folder -> accepted.filter(folder.toString(), backupAge.examine(folder)))
                 .toList();
-        List<Finding> findings = Stream.concat(reports.stream().map(Report::findings), backups.stream().map(BackupReport::findings))
+        List<Finding> findings = Stream.concat(
+                        reports.stream().map(Report::findings), backups.stream().map(BackupReport::findings))
                 .flatMap(List::stream)
                 .toList();
         output.result(new Facts(1, reports, backups, accepted.accepted()), stdout -> {
@@ -155,10 +163,13 @@ public final class DoctorCommand implements Callable<Integer> {
                 stdout.lines(accepted.lines());
             } else if (fixScript) {
                 FixScript.header().forEach(stdout::line);
-                reports.forEach(report -> FixScript.lines(report.deployment(), report.findings()).forEach(stdout::line));
-                backups.forEach(backup -> FixScript.lines(backup.summary(), backup.findings()).forEach(stdout::line));
+                reports.forEach(report ->
+                        FixScript.lines(report.deployment(), report.findings()).forEach(stdout::line));
+                backups.forEach(backup ->
+                        FixScript.lines(backup.summary(), backup.findings()).forEach(stdout::line));
             } else if (explain != null) {
-                stdout.lines(explainedWithFindings(explain, reports, findings, accepted).lines());
+                stdout.lines(explainedWithFindings(explain, reports, findings, accepted)
+                        .lines());
             } else {
                 DoctorSummary summary = new DoctorSummary(Output.terminalColumns());
                 reports.forEach(summary::add);
@@ -175,17 +186,22 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     private static DoctorSummary explained(String code, List<Finding> findings) {
-        return new DoctorSummary(Output.terminalColumns()).addExplanation(code, Doctor.explain(code).orElseThrow(), findings);
+        return new DoctorSummary(Output.terminalColumns())
+                .addExplanation(code, Doctor.explain(code).orElseThrow(), findings);
     }
 
-    private static DoctorSummary explainedWithFindings(String code, List<Report> reports, List<Finding> findings, AcceptedFindings accepted) {
-        List<Finding> matching = Stream.concat(findings.stream(), accepted.accepted().stream().map(AcceptedFindings.Entry::finding))
+    private static DoctorSummary explainedWithFindings(
+            String code, List<Report> reports, List<Finding> findings, AcceptedFindings accepted) {
+        List<Finding> matching = Stream.concat(
+                        findings.stream(), accepted.accepted().stream().map(AcceptedFindings.Entry::finding))
                 .filter(finding -> finding.code().equals(code))
                 .toList();
         List<String> skipped = reports.stream()
                 .flatMap(report -> report.servers() == 0
                         ? Stream.of("Not checked: no server of " + report.deployment() + " responded")
-                        : report.notChecked().stream().filter(rule -> rule.code().equals(code)).map(rule -> "Not checked on " + rule.where() + ": " + rule.why()))
+                        : report.notChecked().stream()
+                                .filter(rule -> rule.code().equals(code))
+                                .map(rule -> "Not checked on " + rule.where() + ": " + rule.why()))
                 .toList();
         DoctorSummary summary = explained(code, matching);
         skipped.forEach(summary::addNote);

@@ -44,8 +44,9 @@ final class DoctorSummary {
     }
 
     DoctorSummary add(Report report) {
-        List<Finding> findings =
-                report.findings().stream().filter(finding -> !finding.awaitsFailover()).toList();
+        List<Finding> findings = report.findings().stream()
+                .filter(finding -> !finding.awaitsFailover())
+                .toList();
         blankLine();
         paragraph("", report.deployment(), BOLD, "  " + DoctorText.totals(report.servers(), findings));
         addGrouped(findings);
@@ -62,7 +63,10 @@ final class DoctorSummary {
 
     DoctorSummary addAccepted(List<AcceptedFindings.Entry> accepted) {
         if (!accepted.isEmpty()) {
-            String codes = accepted.stream().map(each -> each.finding().code()).distinct().collect(Collectors.joining(", "));
+            String codes = accepted.stream()
+                    .map(each -> each.finding().code())
+                    .distinct()
+                    .collect(Collectors.joining(", "));
             blankLine().text("", "Accepted: " + codes);
         }
         return this;
@@ -127,7 +131,8 @@ final class DoctorSummary {
             blankLine();
         }
         byReason.forEach((why, rules) -> {
-            List<String> servers = rules.stream().map(NotChecked::where).distinct().toList();
+            List<String> servers =
+                    rules.stream().map(NotChecked::where).distinct().toList();
             long checks = rules.stream().map(NotChecked::code).distinct().count();
             String where = servers.size() == 1 ? servers.get(0) : Plural.of(servers.size(), "server");
             text("", Plural.of(checks, "check") + " skipped on " + where + ": " + why);
@@ -135,7 +140,11 @@ final class DoctorSummary {
     }
 
     private void heading(Finding finding) {
-        paragraph("", finding.severity() + " " + finding.code(), DoctorText.style(finding.severity()), ": " + finding.seen());
+        paragraph(
+                "",
+                finding.severity() + " " + finding.code(),
+                DoctorText.style(finding.severity()),
+                ": " + finding.seen());
     }
 
     private DoctorSummary blankLine() {
@@ -165,10 +174,16 @@ final class DoctorSummary {
         for (int from = 0; from < plain.length(); ) {
             int to = wordEnd(plain, from);
             while (to < plain.length()
-                    && margin.length() + text.subSequence(from, wordEnd(plain, to + 1)).columnLength() <= columns) {
+                    && margin.length()
+                                    + text.subSequence(from, wordEnd(plain, to + 1))
+                                            .columnLength()
+                            <= columns) {
                 to = wordEnd(plain, to + 1);
             }
-            lines.add(new AttributedStringBuilder().append(margin).append(text.subSequence(from, to)).toAttributedString());
+            lines.add(new AttributedStringBuilder()
+                    .append(margin)
+                    .append(text.subSequence(from, to))
+                    .toAttributedString());
             margin = GUTTER + furtherIndent;
             from = to + 1;
         }

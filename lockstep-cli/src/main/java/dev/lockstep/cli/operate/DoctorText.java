@@ -77,7 +77,11 @@ final class DoctorText {
     }
 
     private static String count(List<Finding> findings, Severity severity, String noun) {
-        return Plural.of(findings.stream().filter(finding -> finding.severity() == severity).count(), noun);
+        return Plural.of(
+                findings.stream()
+                        .filter(finding -> finding.severity() == severity)
+                        .count(),
+                noun);
     }
 
     static AttributedStyle style(Severity severity) {

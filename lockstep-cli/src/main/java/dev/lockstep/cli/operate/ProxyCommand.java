@@ -221,11 +221,7 @@ public final class ProxyCommand implements Callable<Integer> {
         gauge(registry, "waiting.bytes", "Bytes buffered for connections waiting for a primary", status.waitingBytes());
         counter(registry, "accepted.connections", "Accepted client connections", status.accepted());
         counter(registry, "refused.connections", "Connections that never reached a primary", status.refused());
-        counter(
-                registry,
-                "primary.changes",
-                "Number of primary changes",
-                status.primaryChanges());
+        counter(registry, "primary.changes", "Number of primary changes", status.primaryChanges());
     }
 
     private static void gauge(MeterRegistry registry, String name, String description, long value, String... tags) {

@@ -66,8 +66,9 @@ public final class StatusCommand implements Callable<Integer> {
     @Option(
             names = "--fail-on",
             paramLabel = "LEVEL",
-            description = "Exit with 3 if a problem has at least this severity: error (commands fail, or no failover is possible) or warn"
- + " (such as a replica that is down).",
+            description =
+                    "Exit with 3 if a problem has at least this severity: error (commands fail, or no failover is possible) or warn"
+                            + " (such as a replica that is down).",
             order = 3)
     private @Nullable Severity failOn;
 

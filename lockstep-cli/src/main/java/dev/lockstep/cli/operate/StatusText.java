@@ -41,7 +41,9 @@ final class StatusText {
         if (status.backup() != null) {
             lines.add(new AttributedString(ShellText.inert(status.backup().summary())));
         }
-        List<FindingStatus> findings = status.findings().stream().filter(finding -> !finding.awaitsFailover()).toList();
+        List<FindingStatus> findings = status.findings().stream()
+                .filter(finding -> !finding.awaitsFailover())
+                .toList();
         for (FindingStatus finding : findings) {
             lines.add(text(finding));
             if (finding.kind().equals("no-primary")) {

@@ -185,7 +185,7 @@ final class ConfigFile {
                     value.getStartMark(),
                     key
                             + " has \\x in double quotes, which YAML reads as a character instead of a byte; use"
-                                    + " single quotes");
+                            + " single quotes");
         }
         return isQuoted(value) ? scalar.getValue() : scalar.getValue().strip(); // YAML ends a block with a line break
     }
@@ -195,8 +195,8 @@ final class ConfigFile {
                 .matcher(yaml)
                 .results()
                 .findFirst()
-                .map(sign -> ". Line " + yaml.substring(0, sign.end()).lines().count() + " contains the full-width character "
-                        + sign.group(1) + "; YAML requires ASCII , : [ ]")
+                .map(sign -> ". Line " + yaml.substring(0, sign.end()).lines().count()
+                        + " contains the full-width character " + sign.group(1) + "; YAML requires ASCII , : [ ]")
                 .orElse("");
     }
 

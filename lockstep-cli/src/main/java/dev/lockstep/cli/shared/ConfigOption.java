@@ -48,7 +48,9 @@ public final class ConfigOption {
                 : null;
         return entry == null
                 ? message
-                : errorMessage(entry, "has an invalid value: " + message.replaceFirst("^Invalid value for option [^:]*: ", ""));
+                : errorMessage(
+                        entry,
+                        "has an invalid value: " + message.replaceFirst("^Invalid value for option [^:]*: ", ""));
     }
 
     /** Adds the file's options to the arguments, so that picocli treats them as if they were typed. */
@@ -134,7 +136,8 @@ public final class ConfigOption {
             }
             if (seen.put(argument, entry) != null) {
                 throw invalid(
-                        entry, "is specified twice; keep one entry" + (argument.isMultiValue() ? ", with a list [a, b]" : ""));
+                        entry,
+                        "is specified twice; keep one entry" + (argument.isMultiValue() ? ", with a list [a, b]" : ""));
             }
             if (entry.values().size() != 1 && !argument.isMultiValue()) {
                 throw invalid(entry, "takes a single value, not a list");
@@ -142,12 +145,11 @@ public final class ConfigOption {
             if (argument.isMultiValue()
                     && entry.unquoted().stream().anyMatch(value -> value.matches("(?s).*[，、；].*"))) {
                 LoggerFactory.getLogger(ConfigOption.class)
-                        .warn(
-                                errorMessage(
-                                        entry,
-                                        "contains a full-width comma or semicolon, which is treated as part of the"
-                                                + " value. Use a list such as ['a', 'b'] for several values, or quote"
-                                                + " a single value"));
+                        .warn(errorMessage(
+                                entry,
+                                "contains a full-width comma or semicolon, which is treated as part of the"
+                                        + " value. Use a list such as ['a', 'b'] for several values, or quote"
+                                        + " a single value"));
             }
             if (argument.isMultiValue()
                     && entry.unquoted().stream().anyMatch(value -> looksLikeSeveralValues(value, argument))) {

@@ -1,8 +1,8 @@
 package dev.lockstep.cli.shared;
 
-import dev.lockstep.topology.Message;
-import dev.lockstep.doctor.Finding;
 import com.fasterxml.jackson.annotation.JsonIgnoreType;
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.topology.Message;
 import java.io.PrintWriter;
 import java.util.Arrays;
 import java.util.List;

@@ -123,7 +123,7 @@ public final class TimeParser {
         if (!match.matches()) {
             throw invalid("is not a timestamp with a time zone; expected a value such as 2026-12-22T14:30:00Z,"
                     + " '2026-12-22 15:30 Europe/Berlin' or '10 minutes ago', a Unix timestamp, or the name"
-                            + " of a restore point");
+                    + " of a restore point");
         }
         String seconds = Objects.requireNonNullElse(match.group(6), "0").replace(',', '.');
         LocalDateTime localTime = LocalDateTime.of(
@@ -160,7 +160,8 @@ public final class TimeParser {
         return Arrays.stream(Month.values())
                 .filter(month -> month.name().startsWith(word) || word.matches("0?" + month.getValue()))
                 .findFirst()
-                .orElseThrow(() -> new DateTimeException("expected a month number or an English month name, but got " + word));
+                .orElseThrow(() ->
+                        new DateTimeException("expected a month number or an English month name, but got " + word));
     }
 
     private static int hour(MatchResult match) {
@@ -176,8 +177,8 @@ public final class TimeParser {
 
     private ZoneOffset offset(LocalDateTime localTime, String zone) {
         if (zone.isEmpty()) {
-            throw invalid("has no time zone. Add one, as in '" + localTime + " UTC', '" + localTime
-                    + " +01:00' or '" + localTime + " Europe/Berlin'");
+            throw invalid("has no time zone. Add one, as in '" + localTime + " UTC', '" + localTime + " +01:00' or '"
+                    + localTime + " Europe/Berlin'");
         }
         if (zone.matches("Z|UTC?|GMT")) {
             return ZoneOffset.UTC;

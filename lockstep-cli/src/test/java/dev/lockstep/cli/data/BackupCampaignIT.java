@@ -250,7 +250,8 @@ class BackupCampaignIT {
                         .as("whether the end is equal")
                         .isTrue();
 
-                assertThat(restore(target, "--until", "marked").out()).contains("Restore point: 'marked'", "consistent across all shards");
+                assertThat(restore(target, "--until", "marked").out())
+                        .contains("Restore point: 'marked'", "consistent across all shards");
                 WriteHistory.Span span = history.span(WriteHistory.read(target), list -> true, lost);
                 assertThat(span.from()).as("the exact moment").isPositive().isLessThanOrEqualTo(span.to());
             }

@@ -65,7 +65,7 @@ class BackupCommandIT {
             Run status = Run.of("status", from, "--backup", folder, "--fail-on=warn");
             assertThat(status.code()).isZero();
             assertThat(status.out())
-                    .contains("Backup in " + folder + ": sound up to")
+                    .contains(" in " + folder + ": latest restore point")
                     .doesNotContain("s3cret");
 
             Run deep = Run.of("verify", folder, "--deep", "--from", from, "--to", to, "--json");
@@ -78,8 +78,7 @@ class BackupCommandIT {
                     .isEqualTo(1);
             Run restored = Run.of("restore", folder, "--to", to, "--existing=wipe", "--expiry=as-then");
             assertThat(target.primary().command("GET", "key")).isEqualTo("value");
-            String printedSeconds =
-                    restored.out().replaceFirst("(?s).*Restore point: \\S+ \\((\\S+)\\).*", "$1");
+            String printedSeconds = restored.out().replaceFirst("(?s).*Restore point: \\S+ \\((\\S+)\\).*", "$1");
             assertThat(Run.of("restore", folder, "--until", printedSeconds, "--into", temp + "/into")
                             .out())
                     .contains("(" + printedSeconds + ")");

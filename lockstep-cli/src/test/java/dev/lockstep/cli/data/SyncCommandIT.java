@@ -241,8 +241,8 @@ class SyncCommandIT {
         assertThat(run.code()).isEqualTo(1);
         assertThat(run.err())
                 .containsOnlyOnce("warning: A password in a URI")
-                .contains("\nlockstep: Target server 127.0.0.1:" + source.primary().port()
-                        + " is also part of the source")
+                .contains("\nlockstep: Target server 127.0.0.1:"
+                        + source.primary().port() + " is also part of the source")
                 .doesNotContain("s3cret", "\tat ");
     }
 

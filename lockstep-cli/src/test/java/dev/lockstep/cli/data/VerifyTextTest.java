@@ -95,8 +95,7 @@ class VerifyTextTest {
         assertThat(VerifyProgressLine.text(
                         new VerifyProgress(Phase.COMPARE, 0, 20_000, 100_000, 2, 0, 3, Duration.ofSeconds(5)),
                         Duration.ofSeconds(4)))
-                .isEqualTo(
-                        "5 s  compared 20,000 of about 100,000 keys, 5,000/s, 16 s left, 2 different, 3 to recheck");
+                .isEqualTo("5 s  compared 20,000 of about 100,000 keys, 5,000/s, 16 s left, 2 different, 3 to recheck");
         assertThat(VerifyProgressLine.text(
                         new VerifyProgress(Phase.EXTRA, 2, 0, 7, 0, 1, 0, Duration.ofSeconds(9)), Duration.ZERO))
                 .isEqualTo("9 s  database 2: checking for extra keys: 0 of about 7 keys, 0 different, 1 inconclusive");

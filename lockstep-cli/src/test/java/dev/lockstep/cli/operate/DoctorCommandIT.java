@@ -4,9 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
+import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.doctor.Doctor;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import java.io.IOException;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -49,5 +52,42 @@ class DoctorCommandIT {
         Run run = Run.of("doctor", "redis://127.0.0.1:1?timeout=3s");
         assertThat(run.code()).isEqualTo(4);
         assertThat(run.out()).contains("ERROR  no-primary");
+    }
+
+    @Test
+    void theShortReportFitsAScreenAndTheDetailsComeOnRequest() {
+        LocalRedis plan =
+                LocalRedis.standalone().replicas(1).config("appendonly", "no").config("save", "");
+        try (LocalDeployment pair = plan.start()) {
+            String report = Run.of("doctor", "--format", "short", pair.uri()).out();
+            assertThat(report)
+                    .contains("WARN empty-restart: ", "Risk: ", "Fix: ")
+                    .doesNotContain("redis-cli", "\"", "\\");
+            assertThat(report.lines()).hasSizeLessThanOrEqualTo(20).allMatch(line -> line.length() <= 100);
+
+            assertThat(Run.of("doctor", "--explain", "empty-restart", pair.uri())
+                            .out())
+                    .contains("neither RDB snapshots nor an AOF", "# redis-cli", "appendonly yes && until")
+                    .doesNotContain("no-fence", "eval");
+            assertThat(Run.of("doctor", "--explain", "one-host", pair.uri()).out())
+                    .contains("found no problem");
+
+            String script = Run.of("doctor", "--fix-script", pair.uri()).out();
+            assertThat(script)
+                    .contains("appendonly yes && until", "min-replicas-to-write 1")
+                    .doesNotContain("eval");
+            assertThat(script.lines().skip(1)).allMatch(line -> line.isEmpty() || line.startsWith("#"));
+        }
+    }
+
+    @Test
+    void everyCodeIsExplainedWithoutAServer() {
+        Stream.concat(Doctor.codes().stream(), BackupReport.CODES.stream()).forEach(code -> {
+            Run run = Run.of("doctor", "--explain", code);
+            assertThat(run.code()).isZero();
+            assertThat(run.out()).startsWith("| " + code + "\n").doesNotContain("doctor.explain");
+        });
+        assertThat(Run.of("doctor", "--explain", "no-such").err()).contains("Expected one of: address-spreads, ");
+        assertThat(Run.of("doctor").code()).isEqualTo(2);
     }
 }

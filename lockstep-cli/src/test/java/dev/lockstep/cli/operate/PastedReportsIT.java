@@ -84,9 +84,12 @@ class PastedReportsIT {
         return Files.readAllLines(ran);
     }
 
-    private static String printed(String reported) {
-        String decision = ShellText.decision("lockstep a; lockstep " + RedisCli.quoted(reported) + " | lockstep b");
-        Finding finding = new Finding(
+    private static String decision(String reported) {
+        return ShellText.decision("lockstep a; lockstep " + RedisCli.quoted(reported) + " | lockstep b");
+    }
+
+    private static Finding finding(String reported) {
+        return new Finding(
                 "code",
                 Severity.ERROR,
                 reported,
@@ -94,7 +97,12 @@ class PastedReportsIT {
                 null,
                 reported,
                 reported,
-                reported + "\n" + decision + "\nlockstep safe");
+                reported + "\n" + decision(reported) + "\nlockstep safe");
+    }
+
+    private static String printed(String reported) {
+        String decision = decision(reported);
+        Finding finding = finding(reported);
         StringWriter text = new StringWriter();
         Output output = PlainOutput.to(new PrintWriter(text), new PrintWriter(text));
         List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", reported));
@@ -136,5 +144,37 @@ class PastedReportsIT {
                         .substring(2))
                 .collect(Collectors.joining("\n"));
         assertThat(paste(shell, all)).isEqualTo(words);
+    }
+
+    /** A script ends at its first syntax error, so these shells are interactive. */
+    @ParameterizedTest
+    @MethodSource("shells")
+    void noLineOfTheShortReportRuns(List<String> shell) throws Exception {
+        DoctorSummary summary = new DoctorSummary(40);
+        for (String reported : AWKWARD) {
+            List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", reported));
+            summary.add(new Report(reported, 1, List.of(finding(reported)), unchecked));
+            summary.addExplanation("code", reported, List.of(finding(reported)));
+        }
+        String all = summary.lines().stream().map(Object::toString).collect(Collectors.joining("\n"));
+        List<String> interactive = shell.contains("-i")
+                ? shell
+                : Stream.of(List.of("setsid", "-w"), shell, List.of("-i"))
+                        .flatMap(List::stream)
+                        .toList();
+
+        assertThat(paste(interactive, all + "\nlockstep end")).containsExactly("end");
+    }
+
+    @ParameterizedTest
+    @MethodSource("shells")
+    void theFixScriptRunsOnlyTheSafeCommands(List<String> shell) throws Exception {
+        String script = Stream.concat(
+                        FixScript.header().stream(),
+                        AWKWARD.stream()
+                                .flatMap(reported -> FixScript.lines(reported, List.of(finding(reported))).stream()))
+                .collect(Collectors.joining("\n"));
+
+        assertThat(paste(shell, script)).hasSameSizeAs(AWKWARD).containsOnly("safe");
     }
 }

@@ -171,7 +171,11 @@ class StatusIT {
             }
             Released.holds("status", line, "lagSeconds");
             assertThat(watch.end("INT")).isZero();
-            assertThat(watch.err()).isEmpty();
+            assertThat(watch.err().lines())
+                    .singleElement()
+                    .asString()
+                    .contains("visible to other users")
+                    .doesNotContain("s3cret");
         }
     }
 
@@ -262,7 +266,8 @@ class StatusIT {
             JsonNode status = JsonMapper.shared().readTree(monitored.out());
             assertThat(status.get("health").asString()).isEqualTo("error");
             JsonNode finding = status.get("findings").get(0);
-            assertThat(finding.propertyNames()).containsExactly("severity", "kind", "shard", "server", "text");
+            assertThat(finding.propertyNames())
+                    .containsExactly("severity", "kind", "shard", "server", "text", "awaitsFailover");
             assertThat(finding.get("kind").asString()).isEqualTo("no-primary");
         }
     }
@@ -278,7 +283,7 @@ class StatusIT {
             group.sentinels().get(2).kill();
             await().atMost(Duration.ofSeconds(30)).untilAsserted(() -> {
                 Run run = Run.of("status", "--fail-on", "error", group.uri());
-                assertThat(run.out()).contains("ERROR: the sentinels could not agree to a failover: NOQUORUM");
+                assertThat(run.out()).contains("ERROR: the sentinels cannot authorize a failover: NOQUORUM");
                 assertThat(run.code()).isEqualTo(3);
             });
             assertThat(Run.of("status", group.uri()).code())
@@ -316,7 +321,7 @@ class StatusIT {
     private static void assertRefuses(String word, LocalDeployment single) {
         assertThatThrownBy(() -> single.primary().command("SET", "foo", "bar")).hasMessageContaining(word);
         Run run = Run.of("status", "--fail-on", "error", single.uri());
-        assertThat(run.out()).contains("refuses writes. " + word);
+        assertThat(run.out()).contains("rejects writes. " + word);
         assertThat(run.code()).isEqualTo(3);
     }
 
@@ -332,14 +337,14 @@ class StatusIT {
 
             nodes.get(1).command("CLUSTER", "SETSLOT", "100", "IMPORTING", first);
             nodes.get(0).command("CLUSTER", "SETSLOT", "100", "MIGRATING", second);
-            assertFails(cluster, "127.0.0.1:" + nodes.get(0).port() + " has not finished moving slots 100\n");
+            assertFails(cluster, "127.0.0.1:" + nodes.get(0).port() + " has an unfinished migration of slots 100\n");
             nodes.get(1).command("CLUSTER", "SETSLOT", "100", "STABLE");
             nodes.get(0).command("CLUSTER", "SETSLOT", "100", "STABLE");
 
             int dead = nodes.get(2).port();
             nodes.get(2).kill();
             await().atMost(Duration.ofSeconds(30))
-                    .untilAsserted(() -> assertFails(cluster, "no primary answers for slots ", "127.0.0.1:" + dead));
+                    .untilAsserted(() -> assertFails(cluster, "ERROR: \"slots ", "127.0.0.1:" + dead));
             assertThat(Run.of("status", cluster.uri()).code())
                     .as("as it was released")
                     .isZero();
@@ -363,7 +368,7 @@ class StatusIT {
                         .untilAsserted(() -> assertFails(
                                 cluster,
                                 "127.0.0.1:" + nodes.get(2).port()
-                                        + " names another owner than most nodes do for slots 200\n"));
+                                        + " disagrees with most nodes about the owner of slots 200\n"));
             } finally {
                 over.set(true);
                 liar.join();

@@ -291,8 +291,24 @@ class StatusTextTest {
                 List.of(),
                 "error",
                 List.of(
-                        new FindingStatus("error", "uncovered-slots", null, null, "no shard owns slots 100-102"),
-                        new FindingStatus("warn", "no-primary", "3d3d3d3d", null, "no primary answers of\nit")),
+                        new FindingStatus(
+                                "error",
+                                "uncovered-slots",
+                                null,
+                                null,
+                                "no shard owns slots 100-102",
+                                false,
+                                "Restart the primary",
+                                false),
+                        new FindingStatus(
+                                "warn",
+                                "no-primary",
+                                "3d3d3d3d",
+                                null,
+                                "no primary answers of\nit",
+                                false,
+                                "Restart the primary",
+                                false)),
                 List.of(),
                 List.of(),
                 Map.of(),
@@ -302,7 +318,7 @@ class StatusTextTest {
                 16,379 of 16,384 slots are covered
                 ERROR: no shard owns slots 100-102
                 WARNING: no primary answers of it
-                What to do about it: see lockstep doctor
+                For risks and fixes, run lockstep doctor
 
                 SHARD       ADDRESS        STATE  LAG    ACKED  LINK  SERVER
                 0a0a0a0a  slots 0-6 8-99 103-8191 (8,188), epoch 4

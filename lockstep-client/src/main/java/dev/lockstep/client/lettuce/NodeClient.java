@@ -24,8 +24,9 @@ public final class NodeClient implements AutoCloseable {
     /** @param options must neither reconnect nor buffer: see {@code Deployment.clientOptions()} */
     public NodeClient(ClientResources resources, ClientOptions options) {
         if (options.isAutoReconnect()) {
-            throw new IllegalArgumentException("A node connection must not reconnect automatically: Lettuce would replay unanswered"
-                    + " commands; set autoReconnect(false)");
+            throw new IllegalArgumentException(
+                    "A node connection must not reconnect automatically: Lettuce would replay unanswered"
+                            + " commands; set autoReconnect(false)");
         }
         client = new Client(resources);
         client.setOptions(options);

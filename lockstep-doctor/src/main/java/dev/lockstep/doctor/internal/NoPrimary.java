@@ -21,7 +21,10 @@ public final class NoPrimary {
         Node primary = shard.primary();
         Message problem = primary == null
                 ? Message.of("doctor.no-primary.none")
-                : Message.of("doctor.no-primary.unreachable", primary.address(), Objects.requireNonNullElse(primary.problemMessage(), Message.EMPTY));
+                : Message.of(
+                        "doctor.no-primary.unreachable",
+                        primary.address(),
+                        Objects.requireNonNullElse(primary.problemMessage(), Message.EMPTY));
         return inShard(shard, cluster, problem);
     }
 

@@ -311,10 +311,9 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     private byte[] encode(@Nullable Object value) {
         Object stored = preProcessCacheValue(value);
         if (stored == null) {
-            throw new IllegalArgumentException(
-                    "Cache '" + getName()
-                            + "' does not allow 'null' values: exclude them with @Cacheable(unless = \"#result == null\"),"
-                            + " or allow them with spring.cache.redis.cache-null-values");
+            throw new IllegalArgumentException("Cache '" + getName()
+                    + "' does not allow 'null' values: exclude them with @Cacheable(unless = \"#result == null\"),"
+                    + " or allow them with spring.cache.redis.cache-null-values");
         }
         return serializeCacheValue(stored);
     }

@@ -253,9 +253,8 @@ final class OutageTracker implements AutoCloseable {
     private void onWriteFailed(CacheScope scope, byte[] key, RuntimeException failure) {
         throwUnlessTolerated(failure);
         if (isOutOfMemory(failure) && !outOfMemoryLogged.getAndSet(true)) {
-            log.warn(
-                    "Caching is paused because Redis is out of memory. Raise maxmemory, or set a"
-                            + " maxmemory-policy that evicts");
+            log.warn("Caching is paused because Redis is out of memory. Raise maxmemory, or set a"
+                    + " maxmemory-policy that evicts");
         }
         Outage outage;
         do {
@@ -441,9 +440,8 @@ final class OutageTracker implements AutoCloseable {
         closed = true;
         pendingClears.close();
         if (!byShard.isEmpty()) {
-            log.warn(
-                    "The application is shutting down during a Redis outage. Cache entries that could not be"
-                            + " evicted remain until they expire");
+            log.warn("The application is shutting down during a Redis outage. Cache entries that could not be"
+                    + " evicted remain until they expire");
         }
         List<String> unclearedCaches = pendingClears.cacheNames();
         if (!unclearedCaches.isEmpty()) {

@@ -123,8 +123,7 @@ class CacheFaultsIT {
                                         .functionCounter()
                                         .count())
                                 .isGreaterThanOrEqualTo(1003);
-                        assertThat(output.toString().split("Caches bypass", -1))
-                                .hasSize(2);
+                        assertThat(output.toString().split("Caches bypass", -1)).hasSize(2);
 
                         only.resume();
 

@@ -109,7 +109,8 @@ class SettingsIT {
                         Shop.class,
                         "lockstep.cache.prices.database=never-older",
                         "lockstep.database.create-tables=true"))
-                .hasMessageContaining("lockstep.database.create-tables=true, but the database rejected the table creation")
+                .hasMessageContaining(
+                        "lockstep.database.create-tables=true, but the database rejected the table creation")
                 .hasMessageContaining("No database selected")
                 .hasMessageContaining("dev/lockstep/readthrough/mysql-2.sql");
     }

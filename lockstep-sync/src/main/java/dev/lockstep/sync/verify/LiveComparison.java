@@ -122,8 +122,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
 
     @Override
     public void onAllKeysChanged() {
-        dirtyKeys.markTrackingLost(
-                "the source flushed or swapped a database, or ran a command with unknown keys");
+        dirtyKeys.markTrackingLost("the source flushed or swapped a database, or ran a command with unknown keys");
     }
 
     @Override

@@ -68,9 +68,8 @@ record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implem
             listening = true;
             return comparison;
         } catch (OperatorNeededException e) {
-            progressLines.accept(
-                    "Cannot track key changes on the target, so every key is compared after the writes"
-                            + " have stopped: " + e.getMessage());
+            progressLines.accept("Cannot track key changes on the target, so every key is compared after the writes"
+                    + " have stopped: " + e.getMessage());
             return null;
         } catch (RetryLaterException e) {
             throw new SyncException(

@@ -154,8 +154,8 @@ final class ReadConnection implements AutoCloseable {
                 String reason = address + " rejected " + command.commandName() + ": " + command.refusal();
                 throw ErrorCode.of(command.refusal())
                                 == ErrorCode.NOPERM // waiting does not help, and writes may be paused
-                        ? new SyncException(reason
-                                + ". Grant the permissions listed for the user 'reader' in docs/permissions.md")
+                        ? new SyncException(
+                                reason + ". Grant the permissions listed for the user 'reader' in docs/permissions.md")
                         : new RedisException(reason);
             }
         }

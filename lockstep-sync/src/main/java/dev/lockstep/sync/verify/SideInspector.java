@@ -178,8 +178,9 @@ final class SideInspector {
                 for (PendingQuery query : queries) {
                     query.sent().await();
                     if (query.command().refusal() != null) {
-                        throw new SyncException("The " + side + " cannot be read: " + query.node().address()
-                                + " rejected " + String.join(" ", args) + " with " + query.command().refusal());
+                        throw new SyncException("The " + side + " cannot be read: "
+                                + query.node().address() + " rejected " + String.join(" ", args) + " with "
+                                + query.command().refusal());
                     }
                 }
                 return answers;

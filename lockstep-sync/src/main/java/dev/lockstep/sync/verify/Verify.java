@@ -163,8 +163,9 @@ public final class Verify {
      */
     public Verify rate(long keysPerSecond) {
         if (keysPerSecond < 0) {
-            throw new IllegalArgumentException("The rate must be a positive number of keys per second, or 0 for no limit, but was "
-                    + keysPerSecond);
+            throw new IllegalArgumentException(
+                    "The rate must be a positive number of keys per second, or 0 for no limit, but was "
+                            + keysPerSecond);
         }
         maxKeysPerSecond = keysPerSecond;
         return this;
@@ -191,8 +192,8 @@ public final class Verify {
      */
     public Verify patience(Duration patience) {
         if (patience.isNegative() || patience.isZero()) {
-            throw new IllegalArgumentException("The patience (how long a key may keep changing) must be positive, but was "
-                    + patience);
+            throw new IllegalArgumentException(
+                    "The patience (how long a key may keep changing) must be positive, but was " + patience);
         }
         this.patience = patience;
         return this;

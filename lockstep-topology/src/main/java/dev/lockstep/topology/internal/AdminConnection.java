@@ -65,15 +65,6 @@ public final class AdminConnection {
      * @param failureDescriber describes a failure that is no error reply
      */
     public AdminConnection(
-            String server,
-            Supplier<CompletionStage<StatefulRedisConnection<String, String>>> opener,
-            Duration timeout,
-            Function<Throwable, String> failureDescriber) {
-        this(Message.verbatim(server), opener, timeout, failureDescriber.andThen(Message::verbatim));
-    }
-
-    /** As the other constructor, with texts that can be translated. */
-    public AdminConnection(
             Message server,
             Supplier<CompletionStage<StatefulRedisConnection<String, String>>> opener,
             Duration timeout,
@@ -90,12 +81,6 @@ public final class AdminConnection {
      * @param fallback makes the result from the explanation of a failure
      */
     public <T> CompletableFuture<T> query(
-            Function<RedisAsyncCommands<String, String>, CompletionStage<T>> commands, Function<String, T> fallback) {
-        return queryMessage(commands, reason -> fallback.apply(reason.toString()));
-    }
-
-    /** As {@link #query}, with a reason that can be translated. */
-    public <T> CompletableFuture<T> queryMessage(
             Function<RedisAsyncCommands<String, String>, CompletionStage<T>> commands, Function<Message, T> fallback) {
         return connection()
                 .thenCompose(open -> commands.apply(open.async()))

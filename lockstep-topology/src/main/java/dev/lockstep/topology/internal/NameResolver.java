@@ -138,12 +138,7 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
     }
 
     /** For the end of a message about a failed connection: a failure of DNS, or the addresses that were tried. Mostly empty. */
-    public static String describe(NodeAddress node) {
-        return describeMessage(node).toString();
-    }
-
-    /** The translatable form of {@link #describe}. */
-    public static Message describeMessage(NodeAddress node) {
+    public static Message describe(NodeAddress node) {
         return Hosts.isIpLiteral(node.host()) || node.isLoopback()
                 ? Message.EMPTY
                 : addressesOf(node.host()).describe(node.port());

@@ -3,6 +3,7 @@ package dev.lockstep.topology.internal;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.lockstep.topology.Message;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
@@ -26,7 +27,10 @@ class AdminConnectionTest {
     @CsvSource({"Currently not connected. Commands are rejected., 5", "Connection disconnected, 1"})
     void an_order_is_repeated_only_if_it_was_not_sent(String message, int expected) {
         AdminConnection connection = new AdminConnection(
-                "h:1", () -> failing(new RedisException(message)), Duration.ofSeconds(5), Causes::rootMessage);
+                Message.verbatim("h:1"),
+                () -> failing(new RedisException(message)),
+                Duration.ofSeconds(5),
+                Causes::localizableRootMessage);
 
         assertThatThrownBy(() -> connection.execute("CLIENT", "PAUSE", "1"))
                 .hasMessage("cannot run CLIENT PAUSE on h:1: " + message);

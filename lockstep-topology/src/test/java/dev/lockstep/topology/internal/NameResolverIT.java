@@ -60,7 +60,7 @@ class NameResolverIT {
     }
 
     private String describe() {
-        return NameResolver.describe(new NodeAddress(name, 6379));
+        return NameResolver.describe(new NodeAddress(name, 6379)).toString();
     }
 
     @Test

@@ -31,18 +31,18 @@ public final class CallFailures {
                 : call.timeoutNanos;
         String when = "within its timeout of " + Durations.format(limitNanos);
         if (state instanceof CallState.Queued queued && !queued.link().isDead()) {
-            return aborted(
-                    call,
-                    state,
-                    when + ". " + BLOCKED_LOOP_HINT,
-                    "the I/O thread did not process it");
+            return aborted(call, state, when + ". " + BLOCKED_LOOP_HINT, "the I/O thread did not process it");
         }
         if (state instanceof CallState.Sent && call.traits.blocks(call.request)) {
             return aborted(
                     call, state, when + ". To block for longer, use a view with a longer timeout (View.within)", "");
         }
         CallDestination destination = call.destination();
-        return aborted(call, state, when, destination == null ? "it did not reach the front of the queue" : destination.waitReason());
+        return aborted(
+                call,
+                state,
+                when,
+                destination == null ? "it did not reach the front of the queue" : destination.waitReason());
     }
 
     /**
@@ -123,8 +123,8 @@ public final class CallFailures {
     }
 
     private static RedisException unanswered(Call call, @Nullable NodeAddress node, String when) {
-        String sent = call.name() + " was sent" + (node == null ? "" : " to " + node) + " but received no reply "
-                + when;
+        String sent =
+                call.name() + " was sent" + (node == null ? "" : " to " + node) + " but received no reply " + when;
         return call.traits.isRead()
                 ? new RedisCommandTimeoutException(sent + ". The command is read-only and safe to retry")
                 : outcomeUnknown(sent);

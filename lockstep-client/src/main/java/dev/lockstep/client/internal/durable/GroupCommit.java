@@ -284,9 +284,8 @@ public final class GroupCommit {
         if (!unpromotable.isEmpty()) {
             text.append("; not counted (never promoted): ").append(joined(unpromotable));
         }
-        text.append(
-                ". The write may be lost if the primary fails. Restore the replicas, or retry the write if"
-                        + " that is safe");
+        text.append(". The write may be lost if the primary fails. Restore the replicas, or retry the write if"
+                + " that is safe");
         return new NotDurableException(text.toString(), holders, lacking, false);
     }
 

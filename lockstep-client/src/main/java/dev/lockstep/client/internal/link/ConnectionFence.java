@@ -84,8 +84,8 @@ public final class ConnectionFence {
             @Override
             public void onConnectionLost() {
                 add(former);
-                killed.completeExceptionally(
-                        new IllegalStateException("The connection was lost before the previous connection could be killed"));
+                killed.completeExceptionally(new IllegalStateException(
+                        "The connection was lost before the previous connection could be killed"));
             }
         };
         if (!link.send(InternalCommands.number(CommandType.CLIENT, filters), callback)) {

@@ -175,7 +175,10 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         } else if (failure != null && Causes.find(failure, RedisCommandExecutionException.class) != null) {
             warn(Causes.rootMessage(failure));
         } else {
-            log.debug("Cannot open the near cache connection to the primary of shard {}: {}", shard.name(), String.valueOf(failure));
+            log.debug(
+                    "Cannot open the near cache connection to the primary of shard {}: {}",
+                    shard.name(),
+                    String.valueOf(failure));
         }
     }
 

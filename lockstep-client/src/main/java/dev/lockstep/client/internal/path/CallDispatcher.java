@@ -223,8 +223,7 @@ public final class CallDispatcher {
     }
 
     private static void refuseAsClosed(Call call) {
-        call.fail(new NotSentException(
-                call.name()
-                        + " was not sent: this Lockstep instance is closed. Create a new instance, or close this one later"));
+        call.fail(new NotSentException(call.name()
+                + " was not sent: this Lockstep instance is closed. Create a new instance, or close this one later"));
     }
 }

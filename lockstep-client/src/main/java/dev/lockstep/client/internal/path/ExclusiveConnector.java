@@ -156,8 +156,7 @@ final class ExclusiveConnector {
                                 .thenAccept(handshake -> onConnected(handshake, shard, slot, loginId)))
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
-                        lastFailure =
-                                "connecting to " + primary + " failed (" + Causes.rootMessage(failure) + ")";
+                        lastFailure = "connecting to " + primary + " failed (" + Causes.rootMessage(failure) + ")";
                         shard.context.requestProbe(primary, "no exclusive connection");
                         retryIn(FAILURE_BACKOFF.delayNanos(failures++));
                     }

@@ -332,8 +332,9 @@ public final class ExclusiveDispatcher implements Dispatcher {
             if (call.traits.access() == CommandTraits.Access.PREAMBLE) {
                 writer.close(); // later calls must not run without this MULTI, WATCH, SELECT or the like
             } else if (entry.step.isInside()) {
-                entry.transaction().markIncomplete(new NotSentException(call.name()
-                        + " was already completed or cancelled before it was sent"));
+                entry.transaction()
+                        .markIncomplete(new NotSentException(
+                                call.name() + " was already completed or cancelled before it was sent"));
             }
         } else if (entry.step.isInside()) {
             batch.accept(observe(entry, link));

@@ -37,10 +37,9 @@ record ShardScan(ShardRoute shard, List<ShardRoute> shards, String cursor) {
                 return new ShardScan(shard, shards, cursor.substring(dash + 1));
             }
         }
-        throw new NotSentException(
-                "SCAN was not sent: its cursor " + cursor
-                        + " belongs to no shard of this cluster. Use the cursor returned by the previous SCAN, or"
-                        + " restart with cursor 0");
+        throw new NotSentException("SCAN was not sent: its cursor " + cursor
+                + " belongs to no shard of this cluster. Use the cursor returned by the previous SCAN, or"
+                + " restart with cursor 0");
     }
 
     String description() {

@@ -131,8 +131,7 @@ final class Transaction {
         if (cause == null) {
             return null;
         }
-        String reason = "The transaction was discarded because one of its commands was not sent. "
-                + cause.getMessage();
+        String reason = "The transaction was discarded because one of its commands was not sent. " + cause.getMessage();
         return cause instanceof RefusedException
                 ? new RefusedException(reason, cause)
                 : new NotSentException(reason, cause);

@@ -38,9 +38,7 @@ final class HoldReason {
             default ->
                 connectError.isEmpty() && state == State.CONNECTING
                         ? "the connection to " + subject + " was not open yet"
-                        : "no primary of " + name + " was reachable (last known: "
-                                + primary
-                                + connectError + ")";
+                        : "no primary of " + name + " was reachable (last known: " + primary + connectError + ")";
         };
     }
 }

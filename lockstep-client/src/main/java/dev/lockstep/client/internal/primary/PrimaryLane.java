@@ -134,7 +134,8 @@ public final class PrimaryLane {
                 heldCalls.drain(primary::send);
                 open = primary;
             }
-            case SUSPECT -> shard.requestProbe(requireCurrent().link().address, "no response within the socket timeout");
+            case SUSPECT ->
+                shard.requestProbe(requireCurrent().link().address, "no response within the socket timeout");
             case RETIRE -> requireCurrent().retire();
             case DROP -> {
                 NodeLink link = requireCurrent().link();
@@ -295,9 +296,8 @@ public final class PrimaryLane {
 
     /** Fails the held retries of writes, because the connection that carried their first attempt could not be fenced. */
     private void failRepeatedWrites() {
-        String when =
-                "before its connection was lost; the server does not allow CLIENT KILL of that connection,"
-                        + " which is required for a safe retry";
+        String when = "before its connection was lost; the server does not allow CLIENT KILL of that connection,"
+                + " which is required for a safe retry";
         removeHeld(call -> call.retries().maybeApplied()).forEach(call -> call.abort(when, ""));
     }
 

@@ -160,8 +160,9 @@ final class ReplicaInventory {
                 address,
                 shard.isStandalone() || (node != null && node.promotable()),
                 offsetsValid && line.online() ? line.offset() : -1,
-                problem != null ? problem : "its last acknowledgement reached the primary " + line.lagSeconds()
-                        + " s ago",
+                problem != null
+                        ? problem
+                        : "its last acknowledgement reached the primary " + line.lagSeconds() + " s ago",
                 alive && node != null && node.wasProbed() ? requestAcks : () -> {},
                 true);
     }

@@ -64,8 +64,7 @@ public final class ReplicaPreference {
         } catch (IllegalArgumentException e) {
             problem = " (" + String.valueOf(e.getMessage()).lines().findFirst().orElse("") + ")";
         }
-        throw new IllegalArgumentException(
-                "Invalid replica preference '" + text + "'" + problem + "; " + EXPECTED);
+        throw new IllegalArgumentException("Invalid replica preference '" + text + "'" + problem + "; " + EXPECTED);
     }
 
     public static ReplicaPreference of(ReadFrom readFrom) {

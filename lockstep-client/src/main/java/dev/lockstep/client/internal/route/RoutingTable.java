@@ -149,10 +149,9 @@ public final class RoutingTable {
     public List<ShardRoute> requireShards(String commandName) {
         List<ShardRoute> current = shards();
         if (current.isEmpty()) {
-            throw new NoPrimaryException(
-                    commandName
-                            + " was not sent: no shard of the cluster is known yet. The command was not executed and is"
-                            + " safe to retry");
+            throw new NoPrimaryException(commandName
+                    + " was not sent: no shard of the cluster is known yet. The command was not executed and is"
+                    + " safe to retry");
         }
         return current;
     }

@@ -110,7 +110,8 @@ final class AppliedTwiceChecker implements Checker {
                 violations.add(new Violation(
                         Anomaly.APPLIED_TWICE,
                         atNanos,
-                        observation + ": " + (surplus - unknownIncrements) + " more than the INCR calls of its only writer account for"));
+                        observation + ": " + (surplus - unknownIncrements)
+                                + " more than the INCR calls of its only writer account for"));
             }
             unknownIncrements = Math.max(0, unknownIncrements - surplus);
             highestValue = value;

@@ -142,14 +142,15 @@ final class ClientJudge {
             }
         }
         if (conditions.behindEndpoint() && !wroteAfterTheFaults(history, conditions)) {
-            inconclusiveReasons.add("No write succeeded after the last fault, although the endpoint pointed to the primary");
+            inconclusiveReasons.add(
+                    "No write succeeded after the last fault, although the endpoint pointed to the primary");
         }
         if (conditions.replicaWasUp() && readsByReplica == 0 && history.guarantees(Promise.REPLICA_READS)) {
             inconclusiveReasons.add("No read was served by a replica, although one was up");
         }
         for (Map.Entry<Key.Type, Long> missing : countUnreadableKeys(history).entrySet()) {
-            inconclusiveReasons.add(
-                    Formats.count(missing.getValue(), "key") + " (" + missing.getKey() + ") could not be read after the last call");
+            inconclusiveReasons.add(Formats.count(missing.getValue(), "key") + " (" + missing.getKey()
+                    + ") could not be read after the last call");
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

@@ -59,7 +59,8 @@ final class ClientRun implements AutoCloseable {
         }
         for (ActorLoop worker : workers) {
             if (worker.failure() != null) {
-                throw new IllegalStateException("A worker thread of " + client.name() + " exited unexpectedly", worker.failure());
+                throw new IllegalStateException(
+                        "A worker thread of " + client.name() + " exited unexpectedly", worker.failure());
             }
         }
     }

@@ -45,8 +45,7 @@ public final class ClientTable {
         table.addCount("calls", client -> client.figures().calls());
         table.addCount("failed calls", client -> client.figures().callsFailed());
         table.addCount(
-                "  writes with unknown outcome",
-                client -> client.figures().unknownOutcomes());
+                "  writes with unknown outcome", client -> client.figures().unknownOutcomes());
         table.addStatistic(
                 Formats.UNCONFIRMED_LABEL, UNCONFIRMED_MEANING, client -> formatUnconfirmed(client.figures()));
         table.addStatistic(

@@ -76,8 +76,8 @@ final class LossChecker implements Checker {
                 falseReports.add(new Violation(
                         Anomaly.LOSS_MADE_UP,
                         0,
-                        key.name() + ": " + Formats.count(reportedCount, "write") + " reported as lost and " + lost.size()
-                                + " actually lost, although no failover occurred"));
+                        key.name() + ": " + Formats.count(reportedCount, "write") + " reported as lost and "
+                                + lost.size() + " actually lost, although no failover occurred"));
             }
             acknowledgedCount += writes.count();
             confirmedCount += writes.all()

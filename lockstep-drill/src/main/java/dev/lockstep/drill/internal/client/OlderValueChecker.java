@@ -57,6 +57,7 @@ final class OlderValueChecker implements Checker {
                 Anomaly.OLDER_VALUE_RETURNED,
                 atNanos,
                 observation + ", although " + missedWrite.value() + " was confirmed at "
-                        + Formats.timestamp(missedWrite.returnedNanos()) + " and no failover could have lost that write");
+                        + Formats.timestamp(missedWrite.returnedNanos())
+                        + " and no failover could have lost that write");
     }
 }

@@ -43,7 +43,8 @@ record RecordedCall(
             case READ_SESSION -> " via session()";
             case READ_BOUNDED -> " with a staleness bound of " + actor.boundNanos() / 1_000_000 + " ms";
             case READ_NEAR -> " from the near cache";
-            case READ_NEAR_BOUNDED -> " from the near cache with a staleness bound of " + actor.boundNanos() / 1_000_000 + " ms";
+            case READ_NEAR_BOUNDED ->
+                " from the near cache with a staleness bound of " + actor.boundNanos() / 1_000_000 + " ms";
             default -> "";
         };
         String valueText = value == 0 ? "nothing" : String.valueOf(value);

@@ -154,7 +154,9 @@ final class CopyChecks {
                 violations.put(
                         key,
                         "is " + value + " in the target; expected " + sum.acknowledged()
-                                + (sum.uncertain() == 0 ? "" : ", plus up to " + sum.uncertain() + " from writes with unknown outcome"));
+                                + (sum.uncertain() == 0
+                                        ? ""
+                                        : ", plus up to " + sum.uncertain() + " from writes with unknown outcome"));
             }
         });
         return violations;

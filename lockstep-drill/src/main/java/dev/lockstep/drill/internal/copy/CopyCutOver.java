@@ -147,7 +147,8 @@ final class CopyCutOver {
         try {
             OrderedCutOver result = requestTask.get(CUT_OVER_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
             if (!result.cutOver().done()) {
-                violations.add("the verification during the cut-over returned " + result.verification().verdict() + ": "
+                violations.add("the verification during the cut-over returned "
+                        + result.verification().verdict() + ": "
                         + result.verification().differences().stream()
                                 .limit(3)
                                 .map(difference -> difference.key() + " " + difference.findings())

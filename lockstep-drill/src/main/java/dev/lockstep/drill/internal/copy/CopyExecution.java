@@ -295,7 +295,8 @@ public final class CopyExecution implements AutoCloseable {
 
     private void awaitLive(BooleanSupplier live) throws InterruptedException {
         if (!waiter.tryAwait(live, LIVE_TIMEOUT)) {
-            String message = "sync did not reach the live phase within " + Formats.duration(LIVE_TIMEOUT) + ": " + copiers.state();
+            String message = "sync did not reach the live phase within " + Formats.duration(LIVE_TIMEOUT) + ": "
+                    + copiers.state();
             liveTimeouts.add(message);
             throw new IllegalStateException(message);
         }

@@ -146,7 +146,9 @@ final class CopySide implements AutoCloseable {
                 }
                 + (restrictions == null
                         ? ""
-                        : restrictions.commandsRenamed() ? "; PSYNC is disabled by rename-command" : "; PSYNC is denied by an ACL"));
+                        : restrictions.commandsRenamed()
+                                ? "; PSYNC is disabled by rename-command"
+                                : "; PSYNC is denied by an ACL"));
         lines.addAll(deployment.nonDefaultSettings());
         return lines;
     }

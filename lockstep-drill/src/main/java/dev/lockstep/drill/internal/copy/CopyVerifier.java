@@ -151,8 +151,8 @@ final class CopyVerifier {
                     CopyChecks.limitEvidence(evidence)));
             // Unsettled keys kept changing, so they could not be compared.
             if (result.unsettled() > 0) {
-                markInconclusive("lockstep verify was inconclusive for " + Formats.count(result.unsettled(), "key") + ", such as "
-                        + result.unsettledKeys().get(0));
+                markInconclusive("lockstep verify was inconclusive for " + Formats.count(result.unsettled(), "key")
+                        + ", such as " + result.unsettledKeys().get(0));
             }
             inconclusiveReasons.addAll(result.doubts());
         } catch (TopologyException | SyncException e) {

@@ -58,7 +58,8 @@ final class KeyByKeyFaults {
         }
         waiter.await(() -> killFeed(primary), TIMEOUT, "the sync process is subscribed to changes on " + label);
         boolean both = selector % 2 == 0;
-        return (both && killFeed(primary) ? "two notification connections to " : "one notification connection to ") + label;
+        return (both && killFeed(primary) ? "two notification connections to " : "one notification connection to ")
+                + label;
     }
 
     private static boolean killFeed(LocalServer primary) {

@@ -93,7 +93,8 @@ final class MemberFaults {
         supersededCount.incrementAndGet();
         // The resumed process must exit, and report that it was replaced, unless it had not yet begun to copy.
         if (!waiter.tryAwait(supersededExit::isDone, TIMEOUT)) {
-            violations.add(memberName(planned) + " was still running " + Formats.duration(TIMEOUT) + " after it was resumed");
+            violations.add(
+                    memberName(planned) + " was still running " + Formats.duration(TIMEOUT) + " after it was resumed");
         } else if (supersededExit.join().hadStartedCopying()
                 && !supersededExit.join().lastOutput().contains("no longer copies")) {
             violations.add(memberName(planned) + " exited with: "

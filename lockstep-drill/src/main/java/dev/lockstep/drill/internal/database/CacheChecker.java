@@ -127,8 +127,8 @@ final class CacheChecker {
                         .map(InvalidationGap::toNanos)
                         .filter(endNanos -> endNanos < read.invokedNanos())
                         .max(Comparator.naturalOrder())
-                        .map(endNanos ->
-                                "; the invalidations lost in the last failover had been replayed by " + Formats.timestamp(endNanos))
+                        .map(endNanos -> "; the invalidations lost in the last failover had been replayed by "
+                                + Formats.timestamp(endNanos))
                         .orElse("");
     }
 

@@ -294,7 +294,8 @@ final class CacheRun {
     void drain() throws InterruptedException {
         Waiter waiter = new Waiter(nanoClock);
         if (!waiter.tryAwait(() -> threads.stream().noneMatch(Thread::isAlive), CALL_TIMEOUT)) {
-            inconclusiveReason = "A call was still running " + Formats.duration(CALL_TIMEOUT) + " after the drill ended";
+            inconclusiveReason =
+                    "A call was still running " + Formats.duration(CALL_TIMEOUT) + " after the drill ended";
             threads.forEach(Thread::interrupt);
         }
         cache.drain();

@@ -319,8 +319,8 @@ public final class DatabaseExecution implements AutoCloseable {
         serverDescription.add(1, databaseVersion);
         serverDescription.add("the database has a replica with 2 s of replication lag");
         if (hasOlderRelease) {
-            serverDescription.add("the tables, and Lockstep's caches in pod " + Pods.OLDER_RELEASE_POD + ", use the older version "
-                    + settings.database().olderRelease());
+            serverDescription.add("the tables, and Lockstep's caches in pod " + Pods.OLDER_RELEASE_POD
+                    + ", use the older version " + settings.database().olderRelease());
         }
         return new DatabaseResult(
                 settings,

@@ -68,12 +68,13 @@ final class DatabaseWorkload {
     static List<String> description() {
         return List.of(
                 ItemTable.ROW_COUNT + " rows per cache; half of all reads and writes go to " + HOT_ROWS + " hot rows",
-                PODS + " pods (JVMs); in each pod, every cache has its own client, " + READERS
-                        + " readers and " + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
+                PODS + " pods (JVMs); in each pod, every cache has its own client, " + READERS + " readers and "
+                        + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
                 "the same writers also run without a cache; writers retry failed transactions",
                 READS_PER_SECOND + " reads per second per reader; 1 in 20 fetches up to " + BULK_READ_ROWS
                         + " rows at once",
-                READ_BURST_FACTOR + " times as many reads and no writes in one pod while the other is partitioned from Redis",
+                READ_BURST_FACTOR
+                        + " times as many reads and no writes in one pod while the other is partitioned from Redis",
                 TRANSACTIONS_PER_SECOND
                         + " transaction per second per writer, taking up to 8 ms (1 in 20 up to 150 ms);"
                         + " 1 in 5 changes several rows, 1 in 50 changes " + LARGE_TRANSACTION_ROWS

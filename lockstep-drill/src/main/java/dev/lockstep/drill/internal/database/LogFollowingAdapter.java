@@ -79,7 +79,8 @@ final class LogFollowingAdapter extends ReadThroughAdapter {
     @Override
     public @Nullable String inconclusiveReason() {
         if (statuses().noneMatch(status -> status.deletedKeys() > 0)) {
-            return "A pod that follows the change log invalidated no keys: " + statuses().toList();
+            return "A pod that follows the change log invalidated no keys: "
+                    + statuses().toList();
         }
         List<String> plans = autoCaches.values().stream()
                 .flatMap(cache -> cache.plans().values().stream())

@@ -237,7 +237,8 @@ final class Pods implements AutoCloseable {
         }
         long minHits = status(cache).mapToLong(pod -> pod.counts().hits()).min().orElse(0);
         if (minHits < MIN_HITS_PER_POD) {
-            return "Too few reads of one pod were served by Redis: " + minHits + ", but " + MIN_HITS_PER_POD + " are required";
+            return "Too few reads of one pod were served by Redis: " + minHits + ", but " + MIN_HITS_PER_POD
+                    + " are required";
         }
         CacheAdapter.Counts counts = counts(cache);
         if (!caches.get(cache).isControl() && (counts.nearHits() == 0 || counts.refreshes() == 0)) {

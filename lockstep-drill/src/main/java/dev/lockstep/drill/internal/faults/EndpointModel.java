@@ -25,8 +25,8 @@ public record EndpointModel(String id, EndpointKind kind, boolean hasReader, boo
     public static EndpointModel of(String id) {
         EndpointModel model = BY_ID.get(id);
         if (model == null) {
-            throw new IllegalArgumentException(
-                    "Unknown endpoint '" + id + "'. Valid endpoints: " + String.join(", ", new TreeSet<>(BY_ID.keySet())));
+            throw new IllegalArgumentException("Unknown endpoint '" + id + "'. Valid endpoints: "
+                    + String.join(", ", new TreeSet<>(BY_ID.keySet())));
         }
         return model;
     }

@@ -168,7 +168,8 @@ public final class FaultLoop {
             blockedSinceNanos = blockedSinceNanos < 0 || awaitsCalls ? nowNanos : blockedSinceNanos;
             if (nowNanos > blockedSinceNanos + TIMEOUT_NANOS) {
                 abort("The deployment was still unhealthy " + Formats.timestamp(nowNanos - blockedSinceNanos)
-                        + " after the fault " + step.fault().kind().id() + " was due to start: " + poller.unhealthyReason());
+                        + " after the fault " + step.fault().kind().id() + " was due to start: "
+                        + poller.unhealthyReason());
             }
             return;
         }

@@ -188,7 +188,8 @@ public final class FaultTable {
             case CUT_APP_REPLICA ->
                 row("replica unreachable", Target.REPLICA, FEW_SECONDS, FaultTable::cutClients)
                         .with(Trait.SPARES_REPLICAS, Trait.COMPANION);
-            case CUT_PRIMARY_REPLICA -> row("replica partitioned", Target.REPLICA, FEW_SECONDS, FaultTable::cutReplication);
+            case CUT_PRIMARY_REPLICA ->
+                row("replica partitioned", Target.REPLICA, FEW_SECONDS, FaultTable::cutReplication);
             case SLOW_APP_PRIMARY ->
                 row("primary slow", Target.PRIMARY, FEW_SECONDS, FaultTable::slowClients)
                         .with(Trait.SPARES_REPLICAS, Trait.SLOWS_LINK, Trait.BLOCKS_MOVES);
@@ -259,8 +260,8 @@ public final class FaultTable {
     }
 
     private static Runnable freezeApplication(FaultRun run) {
-        LocalProcess application =
-                Objects.requireNonNull(run.context().application(), "The application does not run in a separate process");
+        LocalProcess application = Objects.requireNonNull(
+                run.context().application(), "The application does not run in a separate process");
         run.setTargetName("the application");
         application.pause();
         return application::resume;

@@ -30,8 +30,9 @@ public record GuardScript(@Nullable Path serverBin, String password) {
                 .flatMap(folder -> Stream.of(folder.resolve("redis-cli"), folder.resolve("valkey-cli")))
                 .filter(Files::isExecutable)
                 .findFirst()
-                .orElseThrow(() -> new IllegalArgumentException("guarded-empty-primary requires redis-cli or valkey-cli,"
-                        + " but neither is on the PATH or next to --server-bin; install redis-tools"));
+                .orElseThrow(
+                        () -> new IllegalArgumentException("guarded-empty-primary requires redis-cli or valkey-cli,"
+                                + " but neither is on the PATH or next to --server-bin; install redis-tools"));
     }
 
     /** Kills the server, waits for the guard, and restarts the server without its data, with the arguments that the guard prints. */

@@ -79,7 +79,8 @@ public record LettuceConnections(
                         .maintNotificationsConfig(MaintNotificationsConfig.disabled());
                 uris.get(0).setLibraryName("");
                 uris.get(0).setLibraryVersion("");
-                settings.add("RESP2 without CLIENT commands in the handshake, because the proxy closes the connection on them");
+                settings.add(
+                        "RESP2 without CLIENT commands in the handshake, because the proxy closes the connection on them");
             }
             client.setOptions(options.build());
             List<RedisCommands<String, String>> connections = uris.stream()

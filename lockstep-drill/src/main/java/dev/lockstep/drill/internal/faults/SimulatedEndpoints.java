@@ -96,8 +96,8 @@ final class SimulatedEndpoints implements AutoCloseable {
     }
 
     String description() {
-        return "clients connect only through a simulated \"" + model.id() + "\" endpoint, which follows role changes after "
-                + Formats.duration(LAG);
+        return "clients connect only through a simulated \"" + model.id()
+                + "\" endpoint, which follows role changes after " + Formats.duration(LAG);
     }
 
     @Override

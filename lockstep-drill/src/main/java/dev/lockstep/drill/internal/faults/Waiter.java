@@ -32,7 +32,8 @@ public record Waiter(LongSupplier nanoClock) {
     /** @throws IllegalStateException if the condition does not become true in time; the message includes {@code description} */
     public void await(BooleanSupplier condition, Duration timeout, String description) throws InterruptedException {
         if (!tryAwait(condition, timeout)) {
-            throw new IllegalStateException("Timed out after " + Formats.duration(timeout) + " waiting until " + description);
+            throw new IllegalStateException(
+                    "Timed out after " + Formats.duration(timeout) + " waiting until " + description);
         }
     }
 

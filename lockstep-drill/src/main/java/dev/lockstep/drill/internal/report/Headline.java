@@ -88,9 +88,10 @@ public final class Headline {
                 }
             }
             observations.add(Formats.count(control.figures().callsFailed(), "failed call"));
-            observations.add("longest write outage " + Formats.millis(control.figures().writes().stall()));
-            sentences.add(control.name() + ", running concurrently on the same servers: " + String.join(", ", observations)
-                    + ".");
+            observations.add("longest write outage "
+                    + Formats.millis(control.figures().writes().stall()));
+            sentences.add(control.name() + ", running concurrently on the same servers: "
+                    + String.join(", ", observations) + ".");
         }
         return String.join(" ", sentences);
     }

@@ -76,7 +76,8 @@ class ClientJudgeTest {
 
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
         assertThat(verdict.reasons())
-                .containsExactly("Too few calls during the fault \"node-2: killed, restarted later\": 199, but 200 are required");
+                .containsExactly(
+                        "Too few calls during the fault \"node-2: killed, restarted later\": 199, but 200 are required");
     }
 
     @Test

@@ -90,7 +90,8 @@ class CopyChecksTest {
         assertThat(CopyChecks.wrongCounters(sums, with("counter:1", new KeyContent("string", -1, List.of("5")))))
                 .isEmpty();
         assertThat(CopyChecks.wrongCounters(sums, with("counter:1", new KeyContent("string", -1, List.of("8")))))
-                .containsEntry("counter:1", "is 8 in the target; expected 5, plus up to 2 from writes with unknown outcome");
+                .containsEntry(
+                        "counter:1", "is 8 in the target; expected 5, plus up to 2 from writes with unknown outcome");
         assertThat(CopyChecks.wrongCounters(sums, without("counter:1"))).containsOnlyKeys("counter:1");
     }
 

@@ -181,7 +181,8 @@ class CopyPlanTest {
                 .withMessage("move-target-slots cannot be applied to a copy from anything to standalone");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> CopyFault.parse("kill-copier,earthquake"))
-                .withMessageContaining("Unknown fault 'earthquake' for a sync drill. Valid faults: all, usual, kill-copier,")
+                .withMessageContaining(
+                        "Unknown fault 'earthquake' for a sync drill. Valid faults: all, usual, kill-copier,")
                 .withMessageContaining("move-source-slots");
     }
 

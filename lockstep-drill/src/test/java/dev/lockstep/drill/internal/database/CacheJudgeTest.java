@@ -126,12 +126,10 @@ class CacheJudgeTest {
     @Test
     void aWriterThatDoesNotComeBackIsEnough() {
         assertThat(judgedWith(story(), ReplicaReadExemption.NO_POD, 1).verdict())
-                .isEqualTo(
-                        new Verdict(
-                                Verdict.Kind.INVALID,
-                                List.of(
-                                        "1 writer did not recover, while each writer without a cache completed 30"
-                                                + " transactions")));
+                .isEqualTo(new Verdict(
+                        Verdict.Kind.INVALID,
+                        List.of("1 writer did not recover, while each writer without a cache completed 30"
+                                + " transactions")));
     }
 
     @Test

@@ -69,11 +69,11 @@ class DatabaseReportTest {
 
         assertThat(result.verdict()).isEqualTo(new Verdict(Verdict.Kind.VALID, List.of()));
         assertThat(result.headline())
-                .isEqualTo(
-                        "Lockstep's caches met their consistency guarantees: 4,000 reads across 1 fault and 1"
-                                + " failover.");
+                .isEqualTo("Lockstep's caches met their consistency guarantees: 4,000 reads across 1 fault and 1"
+                        + " failover.");
         assertThat(result.controls())
-                .isEqualTo("evict after commit: no stale data. delayed double delete: 1,990 stale reads, 1 key left stale.");
+                .isEqualTo(
+                        "evict after commit: no stale data. delayed double delete: 1,990 stale reads, 1 key left stale.");
         assertThat(result.text())
                 .contains("verdict", "VALID", "INVALID", "delayed double delete: keys left stale: 1 of 40 checked");
     }

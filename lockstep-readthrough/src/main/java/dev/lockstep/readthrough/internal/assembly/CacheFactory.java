@@ -209,7 +209,8 @@ public final class CacheFactory {
         if (supervisor != null) {
             return supervisor.add(cache);
         }
-        cache.onFollowerStopped("H2 has no change log. For tests that need one, start PostgreSQL with lockstep-local-database");
+        cache.onFollowerStopped(
+                "H2 has no change log. For tests that need one, start PostgreSQL with lockstep-local-database");
         return cache;
     }
 
@@ -256,8 +257,8 @@ public final class CacheFactory {
 
     private static <K, V> Loader<K, V> failingLoader(String name) {
         return (connection, key) -> {
-            throw new IllegalStateException("The cache " + name
-                    + " has no loader. Use lookUp(key), then load and fill in the missing values");
+            throw new IllegalStateException(
+                    "The cache " + name + " has no loader. Use lookUp(key), then load and fill in the missing values");
         };
     }
 

@@ -123,9 +123,8 @@ final class AutoPlanner implements Planner {
 
         String describe() {
             String tables = plan.describe(argumentCount, tokens);
-            String bounded =
-                    "expires within the staleness bound"
-                            + (problem == null ? " in another process" : ", since a load " + problem);
+            String bounded = "expires within the staleness bound"
+                    + (problem == null ? " in another process" : ", since a load " + problem);
             if (!plan.terms().contains(Term.of(Dependency.BOUND))) {
                 return "follows " + tables;
             }

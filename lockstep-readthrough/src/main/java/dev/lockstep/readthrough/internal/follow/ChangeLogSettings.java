@@ -60,9 +60,8 @@ public final class ChangeLogSettings {
 
     public void maxSlotWalBytes(long bytes) {
         if (bytes < MIN_SLOT_WAL_BYTES) {
-            throw new IllegalArgumentException(
-                    "The WAL limit of a replication slot must be at least 16 MB, but was " + bytes
-                            + " bytes. Raise lockstep.follow.max-slot-wal-size or CachedDatabase.maxSlotWalBytes");
+            throw new IllegalArgumentException("The WAL limit of a replication slot must be at least 16 MB, but was "
+                    + bytes + " bytes. Raise lockstep.follow.max-slot-wal-size or CachedDatabase.maxSlotWalBytes");
         }
         maxSlotWalBytes = bytes;
     }

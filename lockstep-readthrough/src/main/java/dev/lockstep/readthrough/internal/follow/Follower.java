@@ -240,10 +240,9 @@ final class Follower {
         // Commits the heartbeat, and returns the gate row as the follower's own connection reads it.
         ChangeLog.GateReply gateReply = changeLog.writeHeartbeat(token);
         if (!gateReply.server().equals(dependencies.gate().primaryServer())) {
-            throw new SQLException(
-                    "The change log follower is connected to a different database (" + gateReply.server()
-                            + ") than the cache. This is temporary after a restart or a switchover; otherwise check the"
-                            + " follower's URL");
+            throw new SQLException("The change log follower is connected to a different database (" + gateReply.server()
+                    + ") than the cache. This is temporary after a restart or a switchover; otherwise check the"
+                    + " follower's URL");
         }
         GateState gate = GateState.parse(GateTable.stripServerTag(gateReply.state()));
         Map<EpochKey, Long> redisTimesMillis = new HashMap<>();

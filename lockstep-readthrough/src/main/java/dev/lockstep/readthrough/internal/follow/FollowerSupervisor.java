@@ -138,14 +138,15 @@ public final class FollowerSupervisor {
         String errorPrefix = "The cache " + cache.name() + " cannot follow the database change log"
                 + (cache.isAuto() && !cache.rules.isEmpty() ? " for " + SettingNames.TABLES : "") + ". ";
         try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules), null)) {
-            ChangeLog.CheckResult checked =
-                    probeLog.check(warning -> log.warn("The cache {} may have a low hit rate: {}", cache.name(), warning));
+            ChangeLog.CheckResult checked = probeLog.check(
+                    warning -> log.warn("The cache {} may have a low hit rate: {}", cache.name(), warning));
             // The gate is the caches' state row. Reading it updates primaryServer(), the database server that the
             // caches use.
             dependencies.gate().readFresh();
             if (!checked.server().equals(dependencies.gate().primaryServer())) {
                 throw new SQLException("The change log follower's URL points to a different database ("
-                        + checked.server() + ") than the cache's (" + dependencies.gate().primaryServer()
+                        + checked.server() + ") than the cache's ("
+                        + dependencies.gate().primaryServer()
                         + "). Expected the same database on the primary.");
             }
             if (cache.isAuto()) {
@@ -279,7 +280,8 @@ public final class FollowerSupervisor {
                     ? MIN_BACKOFF_NANOS
                     : Math.min(MAX_BACKOFF_NANOS, 2 * Math.max(backoffNanos, MIN_BACKOFF_NANOS));
             retryAtNanos = nowNanos + backoffNanos;
-            log.debug("The change log follower stopped; retrying in {} ms", TimeUnit.NANOSECONDS.toMillis(backoffNanos));
+            log.debug(
+                    "The change log follower stopped; retrying in {} ms", TimeUnit.NANOSECONDS.toMillis(backoffNanos));
             follower = null;
             if (!running.hasReceivedHeartbeat()) {
                 election.resign(); // another process may do better

@@ -47,7 +47,9 @@ public record GateFailures(DataSource gateSource, ChangeLogSettings settings, Ti
                     settings.createLogFactory(tables.dialect(), tables.schema(), timeAndRandom),
                     Map.of(cache, rules));
             return new DatabaseException(
-                    failure.reason(), "The cache " + cache + " cannot follow the database change log. " + report, failure);
+                    failure.reason(),
+                    "The cache " + cache + " cannot follow the database change log. " + report,
+                    failure);
         } catch (SQLException e) {
             failure.addSuppressed(e);
         } catch (InterruptedException e) {

@@ -29,7 +29,8 @@ final class LoadReads {
     private static final int MAX_PROBLEMS = 32;
     private static final int UUID_BYTES = 16;
 
-    private static final String SEE_RULES = ". Rewrite it, or list its tables in follow rules instead of using follow=auto";
+    private static final String SEE_RULES =
+            ". Rewrite it, or list its tables in follow rules instead of using follow=auto";
 
     /**
      * One read of a table.
@@ -49,10 +50,9 @@ final class LoadReads {
         Optional.ofNullable(statements.incompleteReason()).ifPresent(this::report);
         statements.executions().forEach(execution -> add(execution, "ran a statement that "));
         if (reads.isEmpty() && problems.isEmpty()) {
-            report(
-                    "ran no query visible to Lockstep. Query the database on the calling thread, using the"
-                            + " loader's connection, JdbcTemplate, JPA or MyBatis. If the values do not come from the"
-                            + " database, remove the follow setting or set lockstep.cache.NAME.database=none");
+            report("ran no query visible to Lockstep. Query the database on the calling thread, using the"
+                    + " loader's connection, JdbcTemplate, JPA or MyBatis. If the values do not come from the"
+                    + " database, remove the follow setting or set lockstep.cache.NAME.database=none");
         }
     }
 

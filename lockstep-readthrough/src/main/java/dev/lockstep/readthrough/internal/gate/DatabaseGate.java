@@ -524,7 +524,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             try {
                 update(snapshot -> leases.releaseAll(snapshot.state()));
             } catch (SQLException | RuntimeException e) {
-                log.debug("Writers still wait for near caches that no longer exist", e); // until the cache is made again
+                log.debug(
+                        "Writers still wait for near caches that no longer exist", e); // until the cache is made again
             }
         }
         dedicatedConnection.close();

@@ -182,8 +182,9 @@ public final class GateTable {
         String query = dialect.startTimeQuery();
         String start = query == null ? "" : Sql.queryString(connection, query);
         if (query != null && start.isEmpty()) {
-            throw new DatabaseException("The database server does not report its start time, so a crash would go undetected."
-                    + " Expected a result from: " + query + ". Use a soon-equal cache with this server.");
+            throw new DatabaseException(
+                    "The database server does not report its start time, so a crash would go undetected."
+                            + " Expected a result from: " + query + ". Use a soon-equal cache with this server.");
         }
         return Digest.of(server + " " + start);
     }

@@ -21,10 +21,9 @@ public final class IsolationChecks {
     /** For the cache's own queries, which must see the latest commits and leave no lock behind. */
     static void requireAutocommit(Connection connection) throws SQLException {
         if (!connection.getAutoCommit()) {
-            throw new DatabaseException(
-                    "This connection is in a transaction, " + isolationName(connection)
-                            + ", which may read from an old snapshot and holds its locks until it ends. Use a separate"
-                            + " connection in autocommit mode, outside the application's transactions.");
+            throw new DatabaseException("This connection is in a transaction, " + isolationName(connection)
+                    + ", which may read from an old snapshot and holds its locks until it ends. Use a separate"
+                    + " connection in autocommit mode, outside the application's transactions.");
         }
     }
 
@@ -42,11 +41,10 @@ public final class IsolationChecks {
     /** For a load whose value will be cached. */
     public static void requireLatestCommitted(Connection connection) throws SQLException {
         if (!readsLatestCommitted(connection)) {
-            throw new DatabaseException(
-                    "This connection is " + isolationName(connection)
-                            + ": it may read stale or uncommitted data. Cached values must be loaded at READ COMMITTED, or"
-                            + " at a higher isolation level in autocommit mode. Load on such a connection, or do not cache"
-                            + " this value.");
+            throw new DatabaseException("This connection is " + isolationName(connection)
+                    + ": it may read stale or uncommitted data. Cached values must be loaded at READ COMMITTED, or"
+                    + " at a higher isolation level in autocommit mode. Load on such a connection, or do not cache"
+                    + " this value.");
         }
     }
 

@@ -174,9 +174,7 @@ public final class WriterLocks {
         } catch (SQLException e) {
             if (dialect.isMysql() && ChangeLogFactory.isLockTimeout(e)) {
                 throw new DatabaseException(
-                        Reason.TABLE_LOCKED,
-                        "The entire table lockstep_lock is locked, for example by a backup.",
-                        e);
+                        Reason.TABLE_LOCKED, "The entire table lockstep_lock is locked, for example by a backup.", e);
             }
             throw SqlErrors.translate(dialect, e);
         }

@@ -56,10 +56,9 @@ final class BinlogConnection {
      */
     void open(long replicaServerId, BinlogEventHandler events, ChangeBuffer buffer, LogResources resources)
             throws SQLException, InterruptedException {
-        SQLException failure = new WrongSetUpException(
-                "No host of " + login
-                        + " serves the binlog of the server that handles its queries. Expected a URL with the"
-                        + " primary's host and port, without a proxy.");
+        SQLException failure = new WrongSetUpException("No host of " + login
+                + " serves the binlog of the server that handles its queries. Expected a URL with the"
+                + " primary's host and port, without a proxy.");
         for (MysqlHost host : MysqlHost.allOf(login.url())) {
             BinaryLogClient client = new BinaryLogClient(
                     host.name(),

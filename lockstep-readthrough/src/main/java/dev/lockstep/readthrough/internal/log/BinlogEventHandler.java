@@ -224,8 +224,8 @@ final class BinlogEventHandler {
                     word + " mentions a followed table");
         }
         if (effect == StatementEffect.CHANGES_ROWS) {
-            String detail = "the binlog contains the statement " + StatementEffect.firstWord(sql)
-                    + " instead of row events";
+            String detail =
+                    "the binlog contains the statement " + StatementEffect.firstWord(sql) + " instead of row events";
             cacheNames.forEach(cache -> buffer.addClear(cache, ClearCause.NO_KEYS, detail));
         }
     }
@@ -306,8 +306,8 @@ final class BinlogEventHandler {
                 : table.columnCount == dependency.columnCount();
         RowImage first = Objects.requireNonNullElse(before, after);
         if (!layoutMatches || !dependency.columns().stream().allMatch(column -> first.has(column.index()))) {
-            buffer.addClear(dependency.cache(), ClearCause.NO_KEYS, "the binlog is missing the key column of "
-                    + table.name);
+            buffer.addClear(
+                    dependency.cache(), ClearCause.NO_KEYS, "the binlog is missing the key column of " + table.name);
             return;
         }
         for (RowImage row : before == null || after == null ? List.of(first) : List.of(before, after)) {

@@ -67,8 +67,9 @@ final class BinlogTls implements SSLSocketFactory {
             context = SSLContext.getInstance("TLS");
             context.init(keyManagers(settings), new TrustManager[] {check}, null);
         } catch (IOException | GeneralSecurityException e) {
-            throw new WrongSetUpException("The change log follower cannot read a key store or certificate in its TLS settings: "
-                    + e + ". Expected a file, a URL or classpath:NAME, with its type and password");
+            throw new WrongSetUpException(
+                    "The change log follower cannot read a key store or certificate in its TLS settings: " + e
+                            + ". Expected a file, a URL or classpath:NAME, with its type and password");
         }
         List<String> protocols = settings.protocols().isEmpty() && !jdbcProtocol.isEmpty()
                 ? List.of(jdbcProtocol)

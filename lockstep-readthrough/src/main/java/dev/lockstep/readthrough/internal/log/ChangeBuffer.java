@@ -94,8 +94,8 @@ public final class ChangeBuffer {
         if (batch.transactionIds.size() < MAX_TRANSACTIONS) {
             batch.transactionIds.add(currentTransactionId);
         } else {
-            fail(new SQLException("The change log follower is lagging by more than " + MAX_TRANSACTIONS
-                    + " transactions"));
+            fail(new SQLException(
+                    "The change log follower is lagging by more than " + MAX_TRANSACTIONS + " transactions"));
         }
         notifyAll();
     }

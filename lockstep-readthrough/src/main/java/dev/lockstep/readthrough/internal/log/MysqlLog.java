@@ -223,8 +223,8 @@ final class MysqlLog implements ChangeLog {
             setUp(problems).addMissingReplicationPrivilege(SetUpProblems.describe(e));
         }
         if (!isLogged.test(factory.gateSql().schema())) {
-            problems.add("binlog_do_db or binlog_ignore_db excludes the table " + factory.gateSql().table()
-                    + " from the binlog");
+            problems.add("binlog_do_db or binlog_ignore_db excludes the table "
+                    + factory.gateSql().table() + " from the binlog");
         }
     }
 

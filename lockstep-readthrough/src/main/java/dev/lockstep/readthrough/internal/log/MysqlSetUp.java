@@ -45,7 +45,8 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
             }
         }
         if (has("binlog_order_commits", "OFF")) {
-            problems.add("binlog_order_commits is OFF, so the change log follower cannot tell when a commit is visible");
+            problems.add(
+                    "binlog_order_commits is OFF, so the change log follower cannot tell when a commit is visible");
             if (hosting.isAmazon()) {
                 problems.addSettings(hosting.settingsHeading, "binlog_order_commits = 1");
             } else {
@@ -61,7 +62,9 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
     /** @param detail the server's error, or what else shows it */
     void addMissingReplicationPrivilege(String detail) {
         if (!problems.hasSql(grantReplicationSql())) {
-            problems.add("The user " + account + " is not allowed to read the binlog (" + detail + ")", grantReplicationSql());
+            problems.add(
+                    "The user " + account + " is not allowed to read the binlog (" + detail + ")",
+                    grantReplicationSql());
         }
     }
 

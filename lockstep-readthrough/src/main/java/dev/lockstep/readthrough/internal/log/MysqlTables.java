@@ -318,8 +318,9 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
             }
             if (!isLogged.test(table.schema())) {
                 result.problemsOf(rule)
-                        .add(rule, "needs " + table
-                                + ", which binlog_do_db or binlog_ignore_db excludes from the binlog");
+                        .add(
+                                rule,
+                                "needs " + table + ", which binlog_do_db or binlog_ignore_db excludes from the binlog");
             }
             return table;
         }

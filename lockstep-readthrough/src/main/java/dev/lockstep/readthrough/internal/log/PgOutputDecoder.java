@@ -40,8 +40,8 @@ final class PgOutputDecoder {
             }
             case 'C', 'O', 'Y' -> {} // a commit, an origin, a type
             default ->
-                throw new LogGapException(ClearCause.NO_KEYS, "the WAL stream contains a message of unknown type "
-                        + kind);
+                throw new LogGapException(
+                        ClearCause.NO_KEYS, "the WAL stream contains a message of unknown type " + kind);
         }
         return false;
     }

@@ -144,10 +144,9 @@ final class PostgresLog implements ChangeLog {
     private void use(Connection connection, SetUpProblems problems) throws SQLException {
         queries = new PostgresQueries(connection);
         if (queries().connection().getMetaData().getDatabaseMajorVersion() < 14) {
-            throw new WrongSetUpException(
-                    "Unsupported PostgreSQL version "
-                            + queries().connection().getMetaData().getDatabaseProductVersion()
-                            + ": following the change log requires 14 or later, for logical decoding messages.");
+            throw new WrongSetUpException("Unsupported PostgreSQL version "
+                    + queries().connection().getMetaData().getDatabaseProductVersion()
+                    + ": following the change log requires 14 or later, for logical decoding messages.");
         }
         new PostgresSetUp(queries(), factory, problems).checkServer();
         checkStandbys(problems);
@@ -158,10 +157,9 @@ final class PostgresLog implements ChangeLog {
                 .queryOne("select current_setting('synchronous_standby_names')")
                 .text(0);
         if (COUNTS_AS_STANDBY.matcher(names).find()) {
-            problems.add(
-                    "synchronous_standby_names is '" + names
-                            + "', so the change log follower would count as a standby. List your standbys there by their"
-                            + " application_name");
+            problems.add("synchronous_standby_names is '" + names
+                    + "', so the change log follower would count as a standby. List your standbys there by their"
+                    + " application_name");
         }
     }
 

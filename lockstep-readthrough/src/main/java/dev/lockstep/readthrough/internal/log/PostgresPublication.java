@@ -64,7 +64,8 @@ enum PostgresPublication {
     }
 
     void report(SetUpProblems problems) {
-        String wrongOptions = "The publication lockstep does not publish all operations, or publishes via the partition root";
+        String wrongOptions =
+                "The publication lockstep does not publish all operations, or publishes via the partition root";
         switch (this) {
             case VALID -> {}
             case MISSING -> problems.add("The database has no publication lockstep", "create publication lockstep");

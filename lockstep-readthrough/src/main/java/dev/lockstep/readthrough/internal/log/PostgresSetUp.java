@@ -38,9 +38,8 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
             change("wal_level = logical", "rds.logical_replication = 1");
         }
         if (settings.isTrue(2)) {
-            problems.add(
-                    "max_replication_slots or max_wal_senders is 0; expected capacity for two change log"
-                            + " followers, which requires a restart");
+            problems.add("max_replication_slots or max_wal_senders is 0; expected capacity for two change log"
+                    + " followers, which requires a restart");
             change("max_replication_slots = 10", "max_replication_slots = 10");
             change("max_wal_senders = 10", "max_wal_senders = 10");
         }
@@ -93,9 +92,8 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
             problems.add(SetUpProblems.describe(refusal) + ". " + SettingNames.LOGIN_HINT);
         }
         if (!role.isTrue(1)) {
-            problems.add(
-                    "The role " + name
-                            + " does not exist. Create it with LOGIN and its password, before you run the SQL");
+            problems.add("The role " + name
+                    + " does not exist. Create it with LOGIN and its password, before you run the SQL");
         } else if (!role.isTrue(3)) {
             problems.addSql("grant connect on database " + role.text(5) + " to " + name);
         }

@@ -225,9 +225,8 @@ record PostgresTables(
                             : " that has the column "
                                     + columns.stream().map(Column::name).collect(Collectors.joining(" and ")));
             if (table.hasUnpublishedIdentity()) {
-                requirement +=
-                        ", without a generated column. PostgreSQL rejects updates of a published table with the"
-                                + " current replica identity";
+                requirement += ", without a generated column. PostgreSQL rejects updates of a published table with the"
+                        + " current replica identity";
             }
             if (table.hasColumnList()) { // with a full identity, updates would fail
                 problems.add(
@@ -237,9 +236,8 @@ record PostgresTables(
             }
             if (!table.hasGeneratedColumns()) {
                 problems.add(rule, requirement, "alter table " + table.name() + " replica identity full");
-                problems.add(
-                        "From PostgreSQL 18 on, a table with REPLICA IDENTITY FULL rejects updates once it gets a"
-                                + " generated column. A unique index as its identity avoids that");
+                problems.add("From PostgreSQL 18 on, a table with REPLICA IDENTITY FULL rejects updates once it gets a"
+                        + " generated column. A unique index as its identity avoids that");
                 return true;
             }
             List<String> sql = catalog.identityIndexSql(table, columns, tables.keyColumnsOfAllRules(table));

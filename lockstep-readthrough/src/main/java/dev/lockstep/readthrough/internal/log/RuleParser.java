@@ -63,10 +63,9 @@ final class RuleParser {
         Rule rule = new Rule(schema, table, prefix, key);
         if (rule.variables().contains(SqlIdentifier.WILDCARD)
                 && (!rule.isPattern() || key.toString().equals("*"))) {
-            throw new IllegalArgumentException(
-                    "Invalid follow rule " + rule
-                            + ": * can be part of a key only together with a column, in a rule for a table pattern, where"
-                            + " it stands for the matched name: tenant_*.product(*, id)");
+            throw new IllegalArgumentException("Invalid follow rule " + rule
+                    + ": * can be part of a key only together with a column, in a rule for a table pattern, where"
+                    + " it stands for the matched name: tenant_*.product(*, id)");
         }
         return rule;
     }

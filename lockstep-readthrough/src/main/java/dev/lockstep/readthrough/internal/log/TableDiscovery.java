@@ -205,7 +205,9 @@ public final class TableDiscovery {
             return unfollowed(table, "cannot be followed. " + error);
         }
         if (table.hasRowPolicy()) {
-            return unfollowed(table, "has row-level security, whose policies may depend on anything. Follow it with an explicit rule");
+            return unfollowed(
+                    table,
+                    "has row-level security, whose policies may depend on anything. Follow it with an explicit rule");
         }
         List<KeyColumn> keys = new ArrayList<>();
         for (SqlIdentifier column : columns) {

@@ -161,10 +161,9 @@ public final class PrimaryVerifier {
     /** Whether there is no sign that any connection reads from another server. */
     boolean allReadsReachPrimary() {
         if (readWriteSplit) {
-            warnings.warnOnce(
-                    "A proxy sends reads of this database to replicas, so a value is not cached if Lockstep"
-                            + " cannot see the connection that loaded it. Configure the proxy to send this application's"
-                            + " reads to the primary, and restart the application");
+            warnings.warnOnce("A proxy sends reads of this database to replicas, so a value is not cached if Lockstep"
+                    + " cannot see the connection that loaded it. Configure the proxy to send this application's"
+                    + " reads to the primary, and restart the application");
         }
         return !readWriteSplit && !tracker.areReplicaConnectionsSuspected();
     }

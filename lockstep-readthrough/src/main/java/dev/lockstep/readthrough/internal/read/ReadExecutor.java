@@ -291,7 +291,9 @@ public final class ReadExecutor<K, V> {
             } catch (RuntimeException e) {
                 decodable = false;
                 warnings.warnOnce(
-                        "The cache {} did not store a value because its codec cannot decode what it encoded", keyspace, e);
+                        "The cache {} did not store a value because its codec cannot decode what it encoded",
+                        keyspace,
+                        e);
             }
             // If the primary changed, a replica may have answered, and been promoted before the caller checked it.
             fillOrRelease(

@@ -80,7 +80,8 @@ class KeyTextTest {
 
     @Test
     void aPartThatCannotBeSpelledOutIsRefused() {
-        assertThatThrownBy(() -> KeyText.of(new Key(1, new Object()))).hasMessageContaining("does not override toString()");
+        assertThatThrownBy(() -> KeyText.of(new Key(1, new Object())))
+                .hasMessageContaining("does not override toString()");
     }
 
     @Test

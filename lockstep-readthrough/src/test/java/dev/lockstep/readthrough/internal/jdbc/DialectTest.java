@@ -39,7 +39,8 @@ class DialectTest {
     void anOldOneIsRefused(String product, String version, String expected) {
         assertThatThrownBy(() -> Dialect.forProduct(product, version))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("Unsupported database version: " + product + " " + version, expected, "Upgrade the database");
+                .hasMessageContainingAll(
+                        "Unsupported database version: " + product + " " + version, expected, "Upgrade the database");
     }
 
     @ParameterizedTest

@@ -186,7 +186,8 @@ class GateTableIT {
         try (Connection app = database.openAs(user)) {
             assertThatThrownBy(() -> gate.read(app))
                     .isInstanceOf(DatabaseException.class)
-                    .hasMessageContainingAll("lacks a permission", "Grant the permissions", database.kind.migrationFile());
+                    .hasMessageContainingAll(
+                            "lacks a permission", "Grant the permissions", database.kind.migrationFile());
             for (String line : database.kind.migration().split("\n", -1)) {
                 if (line.startsWith("-- grant ")) {
                     database.run(line.substring(3).replace("...", whom));
@@ -206,7 +207,8 @@ class GateTableIT {
             if (database.kind == Dialect.MYSQL) { // the others ask without it
                 database.run("revoke update on lockstep_lock from " + whom);
                 assertThatThrownBy(() -> locks.verifyTable(app))
-                        .hasMessageContainingAll("lacks a permission", "Grant the permissions", database.kind.migrationFile());
+                        .hasMessageContainingAll(
+                                "lacks a permission", "Grant the permissions", database.kind.migrationFile());
             }
         } finally {
             if (database.kind == Dialect.POSTGRESQL) {

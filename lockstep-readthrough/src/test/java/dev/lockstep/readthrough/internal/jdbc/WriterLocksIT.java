@@ -134,7 +134,8 @@ class WriterLocksIT {
         writer.setTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
         assertThatThrownBy(() -> locks.findFree(writer, locks(7)))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("in a transaction, REPEATABLE READ", "Use a separate connection in autocommit");
+                .hasMessageContainingAll(
+                        "in a transaction, REPEATABLE READ", "Use a separate connection in autocommit");
     }
 
     @Test
@@ -187,7 +188,8 @@ class WriterLocksIT {
         writer.setTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
         assertThatThrownBy(() -> IsolationChecks.requireLatestCommitted(writer))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("is REPEATABLE READ", "stale or uncommitted data", "must be loaded at READ COMMITTED");
+                .hasMessageContainingAll(
+                        "is REPEATABLE READ", "stale or uncommitted data", "must be loaded at READ COMMITTED");
         reader.setTransactionIsolation(Connection.TRANSACTION_READ_UNCOMMITTED);
         assertThat(IsolationChecks.readsLatestCommitted(reader)).isFalse();
     }

@@ -195,7 +195,9 @@ public final class DatabaseCaches
             if (settings.staleIfError() != null
                     && settings.database() != null
                     && settings.database() != Level.NEVER_OLDER) {
-                ineffective.put(property + ".stale-if-error", "it applies only to never-older caches, whose hits depend on the database");
+                ineffective.put(
+                        property + ".stale-if-error",
+                        "it applies only to never-older caches, whose hits depend on the database");
             }
         });
         if (!properties.follow().tables().isEmpty()

@@ -84,7 +84,10 @@ public final class CacheOpener {
         }
         return opened == null
                 ? "not open, since its database was unavailable"
-                : opened.readThrough().followStatus().map(String::valueOf).orElse("does not follow the change log in prepare mode");
+                : opened.readThrough()
+                        .followStatus()
+                        .map(String::valueOf)
+                        .orElse("does not follow the change log in prepare mode");
     }
 
     /** What the values of each method depend on, as far as their loads have shown. */

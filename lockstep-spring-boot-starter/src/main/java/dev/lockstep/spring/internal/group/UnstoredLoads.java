@@ -36,12 +36,10 @@ public final class UnstoredLoads {
         OLD_ENTITY(
                 "they may have used a JPA entity that the request or transaction had loaded before. Pass IDs instead of entities,"
                         + " and select the values that the method returns, as in \"select p.price from Product p\" or by a DTO projection"),
-        OTHER_DATABASE(
-                "they used a different database than the cache's. If its rows are there, set that DataSource"
-                        + " in %s.data-source"),
-        UNOBSERVED(
-                "Lockstep could not check their queries. Query the cache's DataSource and its default schema"
-                        + " on the calling thread, using JdbcTemplate, JPA, MyBatis or in a @Transactional method"),
+        OTHER_DATABASE("they used a different database than the cache's. If its rows are there, set that DataSource"
+                + " in %s.data-source"),
+        UNOBSERVED("Lockstep could not check their queries. Query the cache's DataSource and its default schema"
+                + " on the calling thread, using JdbcTemplate, JPA, MyBatis or in a @Transactional method"),
         REPLICA("a replica or a former primary may have served them. Route the method to the primary"),
         NESTED_CACHE(
                 "they used a hit of another cache, whose method may query the database. If it does, make that cache a database cache too."

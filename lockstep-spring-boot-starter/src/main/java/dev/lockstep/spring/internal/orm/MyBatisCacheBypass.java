@@ -65,7 +65,8 @@ public final class MyBatisCacheBypass implements Interceptor {
                 }
             }
             if (chain.stream().noneMatch(BaseExecutor.class::isInstance)) {
-                onFailure.accept("may have used MyBatis' caches, which the plugin " + target.getClass().getName()
+                onFailure.accept("may have used MyBatis' caches, which the plugin "
+                        + target.getClass().getName()
                         + " hides. Make it use Plugin.wrap, or use follow rules instead of follow=auto");
             }
         }
@@ -76,7 +77,8 @@ public final class MyBatisCacheBypass implements Interceptor {
         if (field.exists()) {
             field.set(executor, replacement);
         } else {
-            onFailure.accept("may have used the caches of an unknown version of MyBatis. Use follow rules instead of follow=auto");
+            onFailure.accept(
+                    "may have used the caches of an unknown version of MyBatis. Use follow rules instead of follow=auto");
         }
     }
 

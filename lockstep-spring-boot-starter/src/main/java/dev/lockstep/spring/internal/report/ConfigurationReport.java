@@ -128,9 +128,8 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         }
         caches.forEach((name, text) -> entries.put("cache " + name, text));
         ignored.forEach((property, reason) -> entries.put(IGNORED + property, reason));
-        missingFields.forEach((field, consequence) ->
-                entries.put("missing " + field, "This field does not exist in the installed library version, so "
-                        + consequence));
+        missingFields.forEach((field, consequence) -> entries.put(
+                "missing " + field, "This field does not exist in the installed library version, so " + consequence));
         hasWarning |= !missingFields.isEmpty();
         hasWarning |=
                 ignored.keySet().stream().anyMatch(property -> StringUtils.startsWithIgnoreCase(property, "lockstep"));

@@ -40,18 +40,30 @@ public final class LockstepMeters implements MeterBinder {
                 .register(registry);
         Counters counters =
                 new Counters(registry, clients.stream().map(Lockstep::stats).toList());
-        counters.add("reads", Tags.of("copy", "replica"), LockstepStats::replicaReads, "Reads, by the role of the server that served them");
-        counters.add("reads", Tags.of("copy", "primary"), LockstepStats::primaryReads, "Reads, by the role of the server that served them");
         counters.add(
-                "stale.prevented", LockstepStats::staleAnswersPrevented, "Replies discarded because they were too stale");
+                "reads",
+                Tags.of("copy", "replica"),
+                LockstepStats::replicaReads,
+                "Reads, by the role of the server that served them");
+        counters.add(
+                "reads",
+                Tags.of("copy", "primary"),
+                LockstepStats::primaryReads,
+                "Reads, by the role of the server that served them");
+        counters.add(
+                "stale.prevented",
+                LockstepStats::staleAnswersPrevented,
+                "Replies discarded because they were too stale");
         counters.add("calls.held", LockstepStats::callsHeld, "Calls that waited for a primary");
-        counters.add("calls.rejected", LockstepStats::callsRejected, "Calls rejected because too many threads were waiting");
+        counters.add(
+                "calls.rejected", LockstepStats::callsRejected, "Calls rejected because too many threads were waiting");
         counters.add("calls.retried", LockstepStats::callsRetried, "Calls that were retried or redirected");
         counters.add("writes.confirmed", LockstepStats::writesConfirmed, "Writes confirmed by enough replicas in time");
         counters.add("writes.lost", LockstepStats::writesLost, "Acknowledged writes lost in a failover");
         counters.add("keys.repaired", LockstepStats::keysRepaired, "Keys deleted because their writes were lost");
         counters.add("failovers", LockstepStats::failovers, "Primary changes");
-        counters.add("rollbacks", LockstepStats::rollbacks, "Failovers that rolled back data already seen by a session");
+        counters.add(
+                "rollbacks", LockstepStats::rollbacks, "Failovers that rolled back data already seen by a session");
     }
 
     private record Counters(MeterRegistry registry, List<LockstepStats> stats) {

@@ -177,8 +177,8 @@ public final class ApplyPlanner {
                 }
                 if (renamesFromMetadataKey(unit.command(i)) || computesFromMetadataKeys(unit.command(i))) {
                     recopyKeysOrStop(
-                            unit.command(i), unit.command(i).name()
-                                    + " reads from a key that is excluded from the copy");
+                            unit.command(i),
+                            unit.command(i).name() + " reads from a key that is excluded from the copy");
                     continue;
                 }
                 CommandFilter.Result filtered = CommandFilter.filter(unit.command(i), database, selection);
@@ -309,7 +309,8 @@ public final class ApplyPlanner {
 
         @Override
         public void visit(CommandEffect.Refused refused) {
-            throw streamStopped(refused.reason(), refused.resumable() ? ". The copy then resumes from this offset" : "");
+            throw streamStopped(
+                    refused.reason(), refused.resumable() ? ". The copy then resumes from this offset" : "");
         }
 
         private void recopyKeysOrStop(RespCommand command, String reason)

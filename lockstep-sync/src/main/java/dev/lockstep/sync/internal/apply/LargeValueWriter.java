@@ -391,9 +391,8 @@ public final class LargeValueWriter {
     }
 
     private static OperatorNeededException valueLost(TargetNode primary) {
-        return new OperatorNeededException(
-                primary.address()
-                        + " evicted or deleted the value while it was being written in chunks. Check its maxmemory");
+        return new OperatorNeededException(primary.address()
+                + " evicted or deleted the value while it was being written in chunks. Check its maxmemory");
     }
 
     private static String lengthCommand(ConvertedValue value) {

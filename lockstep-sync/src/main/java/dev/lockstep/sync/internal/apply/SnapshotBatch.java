@@ -256,7 +256,9 @@ final class SnapshotBatch implements Consumer<Reply> {
                 errorHandler.accept(failure);
             } else {
                 node.fail(new TargetNode.WriteFailure(
-                        Message.of("sync.server.error", node.link().node(), failure.text()), failure, positions[replyCount]));
+                        Message.of("sync.server.error", node.link().node(), failure.text()),
+                        failure,
+                        positions[replyCount]));
             }
         }
         if (++replyCount == commandCount) {

@@ -190,7 +190,12 @@ public final class ValueWriter {
         // The RESTORE is the last command of its transaction.
         if ((reply instanceof Reply.Many ? reply.element(1) : reply) instanceof Reply.Failure failure) {
             throw failure.toRetryOrThrow(
-                    Message.of("sync.target.key-rejected", write.primary().address(), write.key(), failure.text(), LargeValueWriter.errorHint(failure.text())),
+                    Message.of(
+                            "sync.target.key-rejected",
+                            write.primary().address(),
+                            write.key(),
+                            failure.text(),
+                            LargeValueWriter.errorHint(failure.text())),
                     ". Fix the cause, or skip the key with --exclude");
         }
     }

@@ -103,8 +103,8 @@ public final class BackupArchive implements AutoCloseable {
         } else if (PrivateFiles.listRootFolder(path).stream()
                 .anyMatch(
                         file -> !file.getFileName().toString().matches("\\.lock|lost\\+found|lockstep-backup\\.tmp"))) {
-            throw new OperatorNeededException(path
-                    + " is not empty and is not a backup; expected a new or empty directory");
+            throw new OperatorNeededException(
+                    path + " is not empty and is not a backup; expected a new or empty directory");
         }
         Path folder = PrivateFiles.createRootFolder(path).toRealPath();
         FolderLock lock = PrivateFiles.lock(
@@ -197,9 +197,8 @@ public final class BackupArchive implements AutoCloseable {
         try {
             PrivateFiles.deleteRecursively(folder.resolve(SPOOL_FOLDER));
         } catch (AccessDeniedException e) {
-            warnings.accept(
-                    "A backup run by another user has left " + e.getFile()
-                            + " behind. It is not needed; delete it as that user");
+            warnings.accept("A backup run by another user has left " + e.getFile()
+                    + " behind. It is not needed; delete it as that user");
         }
     }
 

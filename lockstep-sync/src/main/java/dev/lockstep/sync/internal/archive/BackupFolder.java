@@ -129,8 +129,7 @@ public final class BackupFolder {
     }
 
     static OperatorNeededException unreadable(Path folder, IOException e) {
-        return new OperatorNeededException(
-                Message.of("sync.backup.unreadable", folder, e), e);
+        return new OperatorNeededException(Message.of("sync.backup.unreadable", folder, e), e);
     }
 
     public BackupState state() {

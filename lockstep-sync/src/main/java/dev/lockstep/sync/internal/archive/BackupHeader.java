@@ -45,7 +45,8 @@ record BackupHeader(
             }
             int format = Integer.parseInt(lines.get(0).substring(FILE_NAME.length() + 1));
             if (format > FORMAT_VERSION) {
-                throw new OperatorNeededException(Message.of("sync.backup.newer-format", folder, format, FORMAT_VERSION));
+                throw new OperatorNeededException(
+                        Message.of("sync.backup.newer-format", folder, format, FORMAT_VERSION));
             }
             return parse(format == 1 ? lines : ChecksummedText.verifyLines(lines));
         } catch (NoSuchFileException e) {

@@ -125,7 +125,8 @@ final class BackupMetadataReader {
             }
             if (file != null) {
                 result.add(file);
-                Optional.ofNullable(file.damage()).ifPresent(message -> damage.add(new DamagedPath(path, Message.verbatim(message))));
+                Optional.ofNullable(file.damage())
+                        .ifPresent(message -> damage.add(new DamagedPath(path, Message.verbatim(message))));
             }
         } catch (NoSuchFileException e) {
             // a running backup has just deleted it
@@ -152,7 +153,8 @@ final class BackupMetadataReader {
             } catch (NoSuchFileException e) {
                 indexDamage.add(new DamagedPath(run, Message.of("sync.backup.file-missing", e.getFile())));
             } catch (IllegalArgumentException e) {
-                indexDamage.add(new DamagedPath(run, Message.of("sync.backup.file-damaged", indexPaths.get(i), Message.from(e))));
+                indexDamage.add(new DamagedPath(
+                        run, Message.of("sync.backup.file-damaged", indexPaths.get(i), Message.from(e))));
             }
         }
         if (!indexDamage.isEmpty() && !indexPaths.equals(RunIndex.listIndexFiles(run))) {
@@ -198,8 +200,12 @@ final class BackupMetadataReader {
                                 isIndex
                                         ? Message.of("sync.backup.run-missing", path.getParent())
                                         : size == null
- ? Message.of("sync.backup.file-missing", path)
- : Message.of("sync.backup.file-truncated", path, size, required.sizeBytes())));
+                                                ? Message.of("sync.backup.file-missing", path)
+                                                : Message.of(
+                                                        "sync.backup.file-truncated",
+                                                        path,
+                                                        size,
+                                                        required.sizeBytes())));
             }
         }
         if (!damageByName.isEmpty()) {

@@ -91,8 +91,8 @@ final class ChecksummedText {
     static String[] splitFields(String line, int count) {
         String[] fields = line.split(" ", count);
         if (fields.length < count) {
-            throw new IllegalArgumentException("wrong number of fields in a line: " + fields.length + "; expected "
-                    + count);
+            throw new IllegalArgumentException(
+                    "wrong number of fields in a line: " + fields.length + "; expected " + count);
         }
         return fields;
     }

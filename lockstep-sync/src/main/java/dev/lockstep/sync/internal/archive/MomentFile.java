@@ -74,7 +74,8 @@ record MomentFile(
                 if (id.isFormat1()) {
                     return null;
                 }
-                throw new IllegalArgumentException("the file contains no restore point"); // a writer creates it with its first moment
+                throw new IllegalArgumentException(
+                        "the file contains no restore point"); // a writer creates it with its first moment
             }
         }
         RecordedMoment first = parser.moments.get(0);
@@ -202,9 +203,8 @@ record MomentFile(
 
         private RecordedMoment parseMoment(String[] fields) {
             if (shards.isEmpty() || fields.length != shards.size() + 1) {
-                throw new IllegalArgumentException(
-                        "wrong number of offsets in a line: " + (fields.length - 1) + "; expected one per shard ("
-                                + shards.size() + ")");
+                throw new IllegalArgumentException("wrong number of offsets in a line: " + (fields.length - 1)
+                        + "; expected one per shard (" + shards.size() + ")");
             }
             List<RecordedMoment.ShardState> parts = new ArrayList<>();
             for (RecordedMoment.ShardState template : shards) {

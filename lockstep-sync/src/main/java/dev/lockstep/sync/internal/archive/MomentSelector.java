@@ -33,7 +33,8 @@ import org.jspecify.annotations.Nullable;
  * incident (a key loss at the source). A salvage is the fallback that restores each shard separately, as far as its data goes.
  */
 public final class MomentSelector {
-    private static final String SALVAGE_HINT = ". As a last resort, --salvage restores as much of each shard as possible";
+    private static final String SALVAGE_HINT =
+            ". As a last resort, --salvage restores as much of each shard as possible";
 
     private final BackupFolder backup;
     /** The backup's restorable moments, grouped into segments. */
@@ -96,7 +97,9 @@ public final class MomentSelector {
         return searchOrSalvage(Instant.MAX, () -> {
             Timeline.Segment lastSegment = timeline.latest()
                     .orElseThrow(() -> missingMoment(
-                            backup.damage().isEmpty() ? "has no restore point yet" : "has no complete restore point", null, List.of()));
+                            backup.damage().isEmpty() ? "has no restore point yet" : "has no complete restore point",
+                            null,
+                            List.of()));
             Instant time = lastSegment.last().time();
             if (mayDamageHideLaterMoment(lastSegment)) {
                 throw new MomentMissingException(errorPrefix("may have lost its latest restore points")
@@ -113,8 +116,8 @@ public final class MomentSelector {
                         + time + ". --salvage restores as much of each shard as possible");
             }
             if (backup.metadata().wasCopiedWhileRunning) {
-                warnings.add("This directory was copied while the backup was running. The copy is restorable up to "
-                        + time);
+                warnings.add(
+                        "This directory was copied while the backup was running. The copy is restorable up to " + time);
             }
             if (warnsOfDamage && !backup.damage().isEmpty()) {
                 warnings.add("The backup has damage that does not affect this restore point: "
@@ -236,7 +239,8 @@ public final class MomentSelector {
                                         .time()
                                         .isBefore(covering.last().time()))) {
                     throw missingMoment(
-                            "has no restore point at " + time + ". " + covering.file().readAll().damage(),
+                            "has no restore point at " + time + ". "
+                                    + covering.file().readAll().damage(),
                             time,
                             nearbyTimes);
                 }
@@ -353,17 +357,15 @@ public final class MomentSelector {
         }
         List<String> warnings = new ArrayList<>();
         if (incident.candidate() == LossCandidate.PEAK) {
-            warnings.add(
-                    "An older Lockstep version placed this restore point at the last peak of the key"
-                            + " count, so a later one may be better. The loss was detected at " + incident.time()
-                            + backup.findLastMoment(
-                                            (moment, runs) -> moment.time().isBefore(incident.time()))
-                                    .filter(moment ->
-                                            moment.time().isAfter(chosen.last().time()))
-                                    .map(moment -> ". The last restore point before that has "
-                                            + RecordedIncident.formatCount(moment.keyCount()) + " keys: --until "
-                                            + moment.time())
-                                    .orElse(", and the backup has no restore point in between"));
+            warnings.add("An older Lockstep version placed this restore point at the last peak of the key"
+                    + " count, so a later one may be better. The loss was detected at " + incident.time()
+                    + backup.findLastMoment((moment, runs) -> moment.time().isBefore(incident.time()))
+                            .filter(moment ->
+                                    moment.time().isAfter(chosen.last().time()))
+                            .map(moment -> ". The last restore point before that has "
+                                    + RecordedIncident.formatCount(moment.keyCount()) + " keys: --until "
+                                    + moment.time())
+                            .orElse(", and the backup has no restore point in between"));
         } else if (incident.candidate() != LossCandidate.LAST) {
             warnings.add("It is not known when this loss began. This restore point is the "
                     + incident.candidateLabel() + " candidate, with "
@@ -470,8 +472,9 @@ public final class MomentSelector {
             return "This restore point can also be reached from an older snapshot: add --salvage to use it";
         }
         return "Use another copy of the files"
-                + (other == null ? "" : ", or choose an earlier restore point: the latest one that does not need them is "
-                        + other)
+                + (other == null
+                        ? ""
+                        : ", or choose an earlier restore point: the latest one that does not need them is " + other)
                 + SALVAGE_HINT;
     }
 
@@ -496,9 +499,8 @@ public final class MomentSelector {
                 .forEach(segment -> usable.addAll(
                         List.of(segment.first().time(), segment.last().time())));
         if (time == null || usable.isEmpty()) {
-            return new MomentMissingException(
-                    errorPrefix(problem) + "Expected a snapshot of every shard, followed by a restore point"
-                            + salvageHint());
+            return new MomentMissingException(errorPrefix(problem)
+                    + "Expected a snapshot of every shard, followed by a restore point" + salvageHint());
         }
         String nearest = Stream.concat(
                         Stream.ofNullable(usable.floor(time)).map(before -> "the nearest earlier one is " + before),

@@ -303,8 +303,8 @@ public final class RunWriter implements AutoCloseable {
         // Fail if another program has changed the file, since writes after a hole could never be restored. If the
         // index is gone too, the whole run was deleted, and the backup takes a new snapshot anyway.
         if (PrivateFiles.size(lastFile().uncompressedPath()) != incrementBytes && Files.exists(indexPath())) {
-            throw new IOException(
-                    "another program has truncated, extended or deleted " + lastFile().uncompressedPath());
+            throw new IOException("another program has truncated, extended or deleted "
+                    + lastFile().uncompressedPath());
         }
         writeAndHash(out, writeBuffer.nioBuffer());
         writeBuffer.clear();

@@ -85,10 +85,9 @@ public final class BackupSource implements AutoCloseable {
             throws IOException, RetryLaterException, InterruptedException {
         PsyncSupport psyncSupport = PsyncSupport.probe(source, shards(), options.psyncName);
         if (psyncSupport.verdict() == PsyncSupport.Verdict.REFUSED) {
-            throw new SyncException(
-                    "A backup requires PSYNC, but " + psyncSupport.reason()
-                            + ". Grant the user +psync and +replconf. If the service does not allow them, sync it to"
-                            + " a server of your own, and back up that server");
+            throw new SyncException("A backup requires PSYNC, but " + psyncSupport.reason()
+                    + ". Grant the user +psync and +replconf. If the service does not allow them, sync it to"
+                    + " a server of your own, and back up that server");
         }
         String clusterNodes = "";
         for (NodeAddress node : nodesToReplicate()) {

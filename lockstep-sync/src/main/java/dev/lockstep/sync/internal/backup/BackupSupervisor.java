@@ -85,11 +85,9 @@ public final class BackupSupervisor {
         archive.lastRead()
                 .latestTime()
                 .filter(time -> time.isAfter(startedAt.plusSeconds(1)))
-                .ifPresent(
-                        time -> options.listener.warning(
-                                "The backup has restore points up to " + time
-                                        + ", which is in the future. Check the system clock. The most recently recorded restore"
-                                        + " point counts as the latest"));
+                .ifPresent(time -> options.listener.warning("The backup has restore points up to " + time
+                        + ", which is in the future. Check the system clock. The most recently recorded restore"
+                        + " point counts as the latest"));
         Thread momentThread = new Thread(this::runMomentLoop, "lockstep-moments");
         Thread maintenanceThread = new Thread(this::runMaintenanceLoop, "lockstep-tidy");
         try (StalenessMonitor staleness = source.newStalenessMonitor(archive.folder())) {

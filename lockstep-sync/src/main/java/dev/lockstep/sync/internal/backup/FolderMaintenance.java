@@ -53,11 +53,11 @@ final class FolderMaintenance {
         clockAhead = skew.isNegative() ? Duration.ZERO : skew;
         if (skew.abs().compareTo(CLOCK_SKEW_WARNING_THRESHOLD) > 0) {
             context.warnings()
-                    .accept(
-                            "The clock of this machine is " + skew.abs().plusSeconds(30).toMinutes() + " minutes "
-                                    + (skew.isNegative() ? "behind" : "ahead of")
-                                    + " the source's. Restore points use this machine's time, and expire by whichever clock"
-                                    + " is earlier. Correct the wrong clock");
+                    .accept("The clock of this machine is "
+                            + skew.abs().plusSeconds(30).toMinutes() + " minutes "
+                            + (skew.isNegative() ? "behind" : "ahead of")
+                            + " the source's. Restore points use this machine's time, and expire by whichever clock"
+                            + " is earlier. Correct the wrong clock");
         }
     }
 

@@ -96,9 +96,8 @@ final class MomentSource implements AutoCloseable {
                 return moment;
             }
         }
-        throw new RetryLaterException(
-                "the primaries took " + lastLatency.toMillis()
-                        + " ms to respond, which is longer than their write pause");
+        throw new RetryLaterException("the primaries took " + lastLatency.toMillis()
+                + " ms to respond, which is longer than their write pause");
     }
 
     /** How far this machine's clock was ahead of a primary's clock at the moment just captured; zero if no primary reports its time. */

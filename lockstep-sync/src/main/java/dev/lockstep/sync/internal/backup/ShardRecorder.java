@@ -240,10 +240,9 @@ final class ShardRecorder {
             public void onFullCopyStarted(
                     Generation generation, @Nullable Generation former, NodeAddress node, String reason) {
                 if (former != null && !former.replicationId().equals(generation.replicationId())) {
-                    warn(
-                            "is taking a new snapshot, because the replication ID of " + node
-                                    + " has changed. Unless the source has restarted, failed over or had no replicas for a"
-                                    + " while, check which server its address points to");
+                    warn("is taking a new snapshot, because the replication ID of " + node
+                            + " has changed. Unless the source has restarted, failed over or had no replicas for a"
+                            + " while, check which server its address points to");
                 }
             }
 

@@ -204,10 +204,9 @@ public final class CommandAdapter {
                     || (command == ReplicatedCommand.FUNCTION_RESTORE
                             && args.view(2).remaining() > EMPTY_FUNCTION_PAYLOAD_BYTES);
             return adds
-                    ? new CommandEffect.Refused(
-                            command.commandName()
-                                    + " adds a function library, but targets older than Redis 7.0 do not support functions."
-                                    + " Start a new full copy, either to a newer target or after deleting the library")
+                    ? new CommandEffect.Refused(command.commandName()
+                            + " adds a function library, but targets older than Redis 7.0 do not support functions."
+                            + " Start a new full copy, either to a newer target or after deleting the library")
                     : NO_OP;
         }
 

@@ -112,8 +112,8 @@ public sealed interface CommandEffect {
         public Transfer {
             int minArgs = args.argEquals(0, "SMOVE") ? 4 : args.argEquals(0, "LMOVE") ? 5 : 3;
             if (args.argCount() < minArgs) {
-                throw new IndexOutOfBoundsException("Expected " + CountText.of(minArgs, "argument")
-                        + ", including the command name");
+                throw new IndexOutOfBoundsException(
+                        "Expected " + CountText.of(minArgs, "argument") + ", including the command name");
             }
         }
 

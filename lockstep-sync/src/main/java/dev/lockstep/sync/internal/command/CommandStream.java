@@ -221,7 +221,8 @@ public final class CommandStream {
         }
         int end = readIndex + bulkLength;
         if (buffer[end] != '\r' || buffer[end + 1] != '\n') {
-            throw malformed(end, "an argument longer than its declared length of " + CountText.of(bulkLength, "byte"), "CRLF");
+            throw malformed(
+                    end, "an argument longer than its declared length of " + CountText.of(bulkLength, "byte"), "CRLF");
         }
         if (boundCount + 2 > argBounds.length) {
             argBounds = Arrays.copyOf(argBounds, 2 * argBounds.length);
@@ -282,7 +283,9 @@ public final class CommandStream {
         }
         if (isCommand("EXEC") || isCommand("DISCARD")) {
             throw malformed(
-                    readIndex, "EXEC or DISCARD without MULTI", "MULTI first (the stream may have been resumed inside a transaction)");
+                    readIndex,
+                    "EXEC or DISCARD without MULTI",
+                    "MULTI first (the stream may have been resumed inside a transaction)");
         }
         addCommandToUnit();
         return true;
@@ -376,7 +379,9 @@ public final class CommandStream {
             size = doubledCapacity();
             if (size == buffer.length) {
                 throw malformed(
-                        readIndex, "a transaction of more than " + size + " bytes", "a transaction small enough to buffer");
+                        readIndex,
+                        "a transaction of more than " + size + " bytes",
+                        "a transaction small enough to buffer");
             }
         }
         byte[] newBuffer = size == buffer.length ? buffer : new byte[size];

@@ -57,11 +57,10 @@ public final class EffectDecision {
         // Servers normally replicate some commands only by their outcome, such as SPOP as SREM.
         String replacement = command.replicatedAs();
         if (replacement != null) {
-            return new CommandEffect.Refused(
-                    command.commandName() + " was replicated verbatim; expected " + replacement
-                            + ". Replaying it on the target could give a different result. For a script or"
-                            + " function, set lua-replicate-commands to yes on the source. Then start a new full"
-                            + " copy");
+            return new CommandEffect.Refused(command.commandName() + " was replicated verbatim; expected " + replacement
+                    + ". Replaying it on the target could give a different result. For a script or"
+                    + " function, set lua-replicate-commands to yes on the source. Then start a new full"
+                    + " copy");
         }
         return switch (command) {
             case PING, REPLCONF, OPINFO, SCRIPT_LOAD, SCRIPT_FLUSH, CLUSTER_SETSLOT -> new CommandEffect.NoOp();
@@ -131,10 +130,9 @@ public final class EffectDecision {
         }
         int destinationDatabase = destinationDatabaseOf(command, canonical);
         if (destinationDatabase >= target.databaseCount()) {
-            return new CommandEffect.Refused(
-                    command.commandName() + " writes to database " + destinationDatabase
-                            + ", but the target has only " + CountText.of(target.databaseCount(), "database")
-                            + ". Start a new full copy to a target that has this database");
+            return new CommandEffect.Refused(command.commandName() + " writes to database " + destinationDatabase
+                    + ", but the target has only " + CountText.of(target.databaseCount(), "database")
+                    + ". Start a new full copy to a target that has this database");
         }
         return new CommandEffect.SingleSlot(new SlotCommand(command, canonical, slot));
     }

@@ -53,9 +53,8 @@ public final class UnitMapping {
         }
         if (command == ReplicatedCommand.FLUSHDB
                 && !selection.mergedWith(database).isEmpty()) {
-            throw new DivergenceException(
-                    "the source flushed database " + database
-                            + ", which is mapped to the same target database as another one");
+            throw new DivergenceException("the source flushed database " + database
+                    + ", which is mapped to the same target database as another one");
         }
         int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
         if (keyIndexes.length == 0) {

@@ -28,10 +28,9 @@ final class AddressMoveGuard {
             if (SourceMoveDetector.otherServer(newConnection, currentPrimary.runId())
                     .filter(info -> "master".equals(info.field("role")))
                     .isPresent()) {
-                throw new SyncException(
-                        "The " + label + " address " + currentPrimary.address()
-                                + " now points to a different primary than the one the copy uses. Do not switch the"
-                                + " application. Restart sync to follow the address, and cut over again");
+                throw new SyncException("The " + label + " address " + currentPrimary.address()
+                        + " now points to a different primary than the one the copy uses. Do not switch the"
+                        + " application. Restart sync to follow the address, and cut over again");
             }
         } catch (RetryLaterException e) {
             throw new SyncException(

@@ -228,8 +228,8 @@ final class CutOverCoordinator implements CutOverTask {
         if (positions.isEmpty()) {
             connect();
         } else if (writeMonitor.activity().hasWritesSince(activityAtStop)) {
-            progress.accept("A client has written to source node " + writeMonitor.activity().writtenPrimary()
-                    + " again. Waiting until all writers have stopped ...");
+            progress.accept("A client has written to source node "
+                    + writeMonitor.activity().writtenPrimary() + " again. Waiting until all writers have stopped ...");
         }
         comparison.cancelCatchUp();
         positions = List.of();
@@ -341,7 +341,8 @@ final class CutOverCoordinator implements CutOverTask {
         copy.stopCopier();
         copier.throwIfFailed();
         if (!followers.awaitAcks(this::checkPause)) {
-            throw new IllegalStateException("A sync process (member) stopped although its keys differ between source and target");
+            throw new IllegalStateException(
+                    "A sync process (member) stopped although its keys differ between source and target");
         }
         if (stopMode != WriteStopMode.ASK) {
             pause.renewAndVerify();

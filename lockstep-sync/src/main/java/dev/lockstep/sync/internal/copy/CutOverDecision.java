@@ -89,12 +89,11 @@ final class CutOverDecision {
             return stepToStopWrites(stopMode);
         }
         if (attempt == MAX_COMPARISON_ATTEMPTS) {
-            throw new SyncException(
-                    "The comparison was started " + MAX_COMPARISON_ATTEMPTS
-                            + " times, and lost track of changed keys each time, most recently because "
-                            + invalidationReason
-                            + ". Writes were not paused, and the copy is unchanged. Try again, or add"
-                            + " --compare-paused to compare everything while writes are paused");
+            throw new SyncException("The comparison was started " + MAX_COMPARISON_ATTEMPTS
+                    + " times, and lost track of changed keys each time, most recently because "
+                    + invalidationReason
+                    + ". Writes were not paused, and the copy is unchanged. Try again, or add"
+                    + " --compare-paused to compare everything while writes are paused");
         }
         return Step.COMPARE_EARLY;
     }
@@ -183,10 +182,9 @@ final class CutOverDecision {
                             + " it again");
         }
         if (stopMode == WriteStopMode.ASK && writtenPrimary != null) {
-            throw new SyncException(
-                    "A client wrote to source node " + writtenPrimary
-                            + " just as the copy ended, but all writers must be stopped. Do not switch to the"
-                            + " target. Restart the copy, and then the cut-over");
+            throw new SyncException("A client wrote to source node " + writtenPrimary
+                    + " just as the copy ended, but all writers must be stopped. Do not switch to the"
+                    + " target. Restart the copy, and then the cut-over");
         }
         requireNoWrite(writtenPrimary);
         return Step.HAND_OVER;
@@ -195,11 +193,10 @@ final class CutOverDecision {
     /** @param writtenPrimary a primary that has run a write since the copy ended; null if none has */
     static void afterUnpausedHandOver(@Nullable String writtenPrimary) {
         if (writtenPrimary != null) {
-            throw new SyncException(
-                    "A client wrote to source node " + writtenPrimary
-                            + " while the target was being handed over, but all writers must be stopped. The target"
-                            + " is missing that write, and is no longer being synced. Do not switch to it. Stop that"
-                            + " client, and copy again");
+            throw new SyncException("A client wrote to source node " + writtenPrimary
+                    + " while the target was being handed over, but all writers must be stopped. The target"
+                    + " is missing that write, and is no longer being synced. Do not switch to it. Stop that"
+                    + " client, and copy again");
         }
     }
 
@@ -213,10 +210,9 @@ final class CutOverDecision {
 
     private static void requireNoFailure(boolean hadFailure) {
         if (hadFailure) {
-            throw new SyncException(
-                    "The comparison was interrupted by a brief loss of the target or another transient"
-                            + " failure of the copy. The source accepts writes again; make sure that the target"
-                            + " servers are stable, and try again");
+            throw new SyncException("The comparison was interrupted by a brief loss of the target or another transient"
+                    + " failure of the copy. The source accepts writes again; make sure that the target"
+                    + " servers are stable, and try again");
         }
     }
 }

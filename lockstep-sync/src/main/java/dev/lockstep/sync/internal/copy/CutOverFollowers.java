@@ -238,7 +238,8 @@ final class CutOverFollowers implements AutoCloseable {
             }
             if (sender.latestAck() == null) {
                 throw abortedBy(
-                        this, "That sync process has restarted its comparison. The source accepts writes again;"
+                        this,
+                        "That sync process has restarted its comparison. The source accepts writes again;"
                                 + " retry the cut-over");
             }
         }

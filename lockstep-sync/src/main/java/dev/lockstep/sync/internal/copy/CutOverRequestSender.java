@@ -166,11 +166,12 @@ public final class CutOverRequestSender implements AutoCloseable {
         String problem = "No sync is copying to this target"
                 + (metadataKeys.isNamed() || otherCopies.isEmpty() ? nameClause : " without a name");
         if (mark.isPresent()) {
-            throw new SyncException(problem + ": a cut-over already ended the copy at " + mark.get().time());
+            throw new SyncException(problem + ": a cut-over already ended the copy at "
+                    + mark.get().time());
         }
         if (!otherCopies.isEmpty()) {
-            throw new SyncException(problem + ". The target has the named copies " + otherCopies
-                    + "; choose one with --copy-name");
+            throw new SyncException(
+                    problem + ". The target has the named copies " + otherCopies + "; choose one with --copy-name");
         }
         throw new SyncException(problem + ". Start sync, leave it running, and retry the cut-over with the same --to"
                 + (metadataKeys.isNamed() ? " and --copy-name" : "") + ". If the source is gone, add --source-lost");

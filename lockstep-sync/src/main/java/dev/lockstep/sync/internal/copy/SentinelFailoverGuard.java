@@ -88,10 +88,9 @@ final class SentinelFailoverGuard implements AutoCloseable {
     }
 
     private static SyncException failoverInProgress(String evidence) {
-        return new SyncException(
-                "The source is failing over: " + evidence
-                        + ". Do not switch the application. The source accepts writes again; start the cut-over"
-                        + " again when the failover has ended");
+        return new SyncException("The source is failing over: " + evidence
+                + ". Do not switch the application. The source accepts writes again; start the cut-over"
+                + " again when the failover has ended");
     }
 
     @Override

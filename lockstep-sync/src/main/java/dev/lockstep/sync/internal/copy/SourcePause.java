@@ -333,7 +333,8 @@ final class SourcePause implements AutoCloseable {
         List<PrimaryPosition> positions = readPositions();
         for (int i = 0; i < primaries.size(); i++) {
             if (!positions.get(i).replicationId().equals(positionsAtStart.get(i).replicationId())) {
-                throw new RetryLaterException("the replication ID of " + positions.get(i).node() + " has changed");
+                throw new RetryLaterException(
+                        "the replication ID of " + positions.get(i).node() + " has changed");
             }
         }
         List<Shard> owners = source.shardsWithSlots();
@@ -440,11 +441,10 @@ final class SourcePause implements AutoCloseable {
             }
         }
         if (!stillPaused.isEmpty()) {
-            progress.accept(
-                    "Leaving the write pause on " + stillPaused
-                            + " to expire, because another client may also have paused writes there, or the server"
-                            + " is not responding. The pause set by sync ends within " + longestPauseMillis / 1_000
-                            + " s.");
+            progress.accept("Leaving the write pause on " + stillPaused
+                    + " to expire, because another client may also have paused writes there, or the server"
+                    + " is not responding. The pause set by sync ends within " + longestPauseMillis / 1_000
+                    + " s.");
         }
         return interrupted;
     }

@@ -187,7 +187,8 @@ final class TargetHandOver implements AutoCloseable {
 
     private SyncException removalFailed(RetryLaterException cause) {
         return new SyncException(
-                "The target has all data, but the metadata keys " + context.metadataKeys().prefix()
+                "The target has all data, but the metadata keys "
+                        + context.metadataKeys().prefix()
                         + "* could not be deleted: " + cause.getMessage()
                         + ". The source accepts writes again; start the copy again",
                 cause);
@@ -278,9 +279,8 @@ final class TargetHandOver implements AutoCloseable {
     }
 
     private static SyncException targetLostData() {
-        return new SyncException(
-                "The target was emptied after the comparison, or one of its servers restarted without"
-                        + " its data. The source accepts writes again; start the copy again");
+        return new SyncException("The target was emptied after the comparison, or one of its servers restarted without"
+                + " its data. The source accepts writes again; start the copy again");
     }
 
     /** Deletes the remaining metadata keys, if the cut-over deferred that to keep its pause short. */

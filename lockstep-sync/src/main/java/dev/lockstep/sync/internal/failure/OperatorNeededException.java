@@ -52,8 +52,8 @@ public sealed class OperatorNeededException extends RuntimeException implements 
     /** This failure as the API throws it. */
     public SyncException toApiException() {
         // SyncException sets its sourceLostData flag from the type of the cause.
-        SyncException exception = SyncException.of(
-                message, this instanceof SourceLostDataException ? this : getCause());
+        SyncException exception =
+                SyncException.of(message, this instanceof SourceLostDataException ? this : getCause());
         exception.setStackTrace(getStackTrace());
         return exception;
     }

@@ -72,8 +72,7 @@ public final class RetryLaterException extends Exception implements Message.Carr
 
     /** Reports that the copy waits, because it would empty the target. */
     public static RetryLaterException emptySource() {
-        return new RetryLaterException(
-                Message.of("sync.source.empty"));
+        return new RetryLaterException(Message.of("sync.source.empty"));
     }
 
     /** Reports the failure of a future. */

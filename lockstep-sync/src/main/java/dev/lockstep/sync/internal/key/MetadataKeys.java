@@ -30,9 +30,8 @@ public record MetadataKeys(String name) {
     /** @throws IllegalArgumentException if the name could not be part of a key, a pattern and the name of a connection */
     public static MetadataKeys named(String name) {
         if (!name.matches("[A-Za-z0-9_.-]{1,40}")) {
-            throw new IllegalArgumentException(
-                    "Invalid copy name '" + name
-                            + "': expected 1 to 40 characters from A-Z, a-z, 0-9, '_', '.' and '-'");
+            throw new IllegalArgumentException("Invalid copy name '" + name
+                    + "': expected 1 to 40 characters from A-Z, a-z, 0-9, '_', '.' and '-'");
         }
         return new MetadataKeys(name);
     }

@@ -55,9 +55,7 @@ final class HotKeyDetector {
                         + " of the source's time, so the target lags by about %,.1f s for this key and for other"
                         + " large keys on the same primary. %s",
                 key,
-                isCause
-                        ? "large and changes often"
-                        : "one of many large keys that change often",
+                isCause ? "large and changes often" : "one of many large keys that change often",
                 workNanos / 1e6,
                 lagNanos / 1e9,
                 DumpCost.ADVICE);

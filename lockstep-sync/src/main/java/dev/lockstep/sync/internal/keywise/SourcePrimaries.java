@@ -94,8 +94,7 @@ final class SourcePrimaries implements AutoCloseable {
             }
         }
         if (primaries.isEmpty()) {
-            throw new RetryLaterException(
-                    Message.of("sync.source.slots-unowned", SlotRange.text(SlotRange.of(slots))));
+            throw new RetryLaterException(Message.of("sync.source.slots-unowned", SlotRange.text(SlotRange.of(slots))));
         }
         refreshSlots();
     }
@@ -296,8 +295,7 @@ final class SourcePrimaries implements AutoCloseable {
         }
         for (Set<String> unknown = readViews(); !unknown.isEmpty(); unknown = readViews()) {
             if (coversAllSlots() || !connectToOneOf(unknown)) {
-                throw reportFailure(
-                        primaries.get(0), Message.of("sync.source.unknown-primary"));
+                throw reportFailure(primaries.get(0), Message.of("sync.source.unknown-primary"));
             }
             ownerChanges++;
         }

@@ -44,13 +44,16 @@ final class AofCommandReader {
         } catch (OperatorNeededException | KeyDiffersException e) {
             throw loadError(file, position, e.getMessage());
         } catch (DivergenceException | SlotsMovedException e) {
-            throw loadError(file, position, e.getMessage()
-                    + ". Load the files into a Redis server, and use its snapshot instead");
+            throw loadError(
+                    file,
+                    position,
+                    e.getMessage() + ". Load the files into a Redis server, and use its snapshot instead");
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
             throw loadError(file, position, "its arguments are invalid. Check the file with redis-check-aof");
         }
         if (position < file.end()) {
-            throw loadError(file, position, "the file was truncated during the load. Load a copy that no server is writing to");
+            throw loadError(
+                    file, position, "the file was truncated during the load. Load a copy that no server is writing to");
         }
     }
 

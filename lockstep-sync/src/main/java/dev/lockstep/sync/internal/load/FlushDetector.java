@@ -64,9 +64,8 @@ final class FlushDetector {
             }
             if (ranFlushDb) {
                 context.warnings()
-                        .accept(
-                                "FLUSHDB was run on " + entry.getKey()
-                                        + " during the load. If it affected a database being loaded, load the files again");
+                        .accept("FLUSHDB was run on " + entry.getKey()
+                                + " during the load. If it affected a database being loaded, load the files again");
             }
         }
     }

@@ -56,10 +56,9 @@ final class FunctionLibraryLoader {
         librariesByServer.forEach(librariesToLoad::putAll);
         if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
             if (!librariesToLoad.isEmpty() && context.selection().isAll()) {
-                throw new OperatorNeededException(
-                        "The files contain the function libraries " + librariesToLoad.keySet()
-                                + ", but servers older than Redis 7.0 do not support functions. Choose a newer target."
-                                + " To load only the keys, specify a selection such as --exclude 'lockstep:*'");
+                throw new OperatorNeededException("The files contain the function libraries " + librariesToLoad.keySet()
+                        + ", but servers older than Redis 7.0 do not support functions. Choose a newer target."
+                        + " To load only the keys, specify a selection such as --exclude 'lockstep:*'");
             } else if (!librariesToLoad.isEmpty()) {
                 warn("Skipping the function libraries in the files, because servers older than Redis 7.0"
                         + " do not support functions");
@@ -71,9 +70,8 @@ final class FunctionLibraryLoader {
             // Applications may be using the target of a partial load, so its libraries must not be replaced with older
             // code.
             if (!librariesToLoad.isEmpty()) {
-                warn(
-                        "Skipping the function libraries in the files, because the target already has"
-                                + " libraries and the options select or map keys");
+                warn("Skipping the function libraries in the files, because the target already has"
+                        + " libraries and the options select or map keys");
             }
             return;
         }

@@ -42,10 +42,9 @@ final class KeyOwners {
         List<VerifiedServerData> servers = files.servers();
         long keyCount = servers.stream().mapToLong(VerifiedServerData::keyCount).sum();
         if (keyCount * BYTES_PER_KEY > Runtime.getRuntime().maxMemory()) {
-            throw new OperatorNeededException(
-                    "The files of several servers contain " + keyCount
-                            + " keys, and checking them for duplicates requires a heap of "
-                            + (((keyCount * BYTES_PER_KEY) >> 20) + 1) + " MB. Increase the Java heap with -Xmx");
+            throw new OperatorNeededException("The files of several servers contain " + keyCount
+                    + " keys, and checking them for duplicates requires a heap of "
+                    + (((keyCount * BYTES_PER_KEY) >> 20) + 1) + " MB. Increase the Java heap with -Xmx");
         }
         // Read the servers' files in parallel. The resolver queries the target about renamed and module commands.
         Map<VerifiedServerData, ServerKeys> scanned = new ConcurrentHashMap<>();
@@ -77,10 +76,11 @@ final class KeyOwners {
     private void rejectIfDuplicate(VerifiedServerData server, ServerKeys serverKeys, DatabaseKey key) {
         byServer.forEach((other, theirs) -> {
             if (serverKeys.contains(key) && theirs.contains(key)) {
-                throw new OperatorNeededException("The " + key + " exists in both " + other.server().name() + " and "
-                        + server.server().name()
-                        + "; expected each key in the files of only one server. Specify only one node per"
-                        + " shard, or leave the key out with --exclude");
+                throw new OperatorNeededException(
+                        "The " + key + " exists in both " + other.server().name() + " and "
+                                + server.server().name()
+                                + "; expected each key in the files of only one server. Specify only one node per"
+                                + " shard, or leave the key out with --exclude");
             }
         });
     }

@@ -203,9 +203,8 @@ public final class LoadRun {
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
             // The load's own failure is more informative, so this one only causes the warning below.
         }
-        reporter.warn(
-                "Temporary keys that begin with lockstep: may remain on the target. Run the same"
-                        + " command again to remove them");
+        reporter.warn("Temporary keys that begin with lockstep: may remain on the target. Run the same"
+                + " command again to remove them");
     }
 
     /**
@@ -331,8 +330,8 @@ public final class LoadRun {
                     throw e;
                 }
                 stablePolls = 0;
-                reporter.warn("Slots of the target are being migrated. Waiting up to "
-                        + RESHARDING_TIMEOUT.toMinutes() + " minutes for the migration to finish");
+                reporter.warn("Slots of the target are being migrated. Waiting up to " + RESHARDING_TIMEOUT.toMinutes()
+                        + " minutes for the migration to finish");
             }
         }
         return connect(context);

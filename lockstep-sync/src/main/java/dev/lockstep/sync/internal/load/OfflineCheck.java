@@ -120,9 +120,8 @@ final class OfflineCheck {
     }
 
     private FilePlanner newPlanner(RdbFormat format) {
-        AllowedLosses losses =
-                new AllowedLosses(EnumSet.allOf(Loss.class), loss -> warn("Loading these files requires --lose. "
-                        + loss));
+        AllowedLosses losses = new AllowedLosses(
+                EnumSet.allOf(Loss.class), loss -> warn("Loading these files requires --lose. " + loss));
         return new FilePlanner(UNRESTRICTED_TARGET, format, losses, KeySelection.ALL, () -> 0, keyTimes, fieldTimes);
     }
 

@@ -191,9 +191,8 @@ final class OpaqueCommandForwarder {
             throw stagingUnsupported(args);
         }
         context.warnings()
-                .accept(
-                        "The files contain scripts, which are run again on the target. Any TTLs that they set"
-                                + " count from now");
+                .accept("The files contain scripts, which are run again on the target. Any TTLs that they set"
+                        + " count from now");
         applier.forwardScript(unit, slot, selection.databaseAtTarget(database), args);
     }
 
@@ -201,8 +200,9 @@ final class OpaqueCommandForwarder {
     static RespCommand evalshaToEval(Map<String, byte[]> scriptsBySha, RespCommand evalsha) {
         byte[] body = scriptsBySha.get(evalsha.text(1).toLowerCase(Locale.ROOT));
         if (body == null) {
-            throw new OperatorNeededException("EVALSHA calls a script that no earlier command defines. Load the file into a Redis"
-                    + " server, and use its snapshot instead");
+            throw new OperatorNeededException(
+                    "EVALSHA calls a script that no earlier command defines. Load the file into a Redis"
+                            + " server, and use its snapshot instead");
         }
         return evalsha.withArg(0, ascii("EVAL")).withArg(1, body);
     }

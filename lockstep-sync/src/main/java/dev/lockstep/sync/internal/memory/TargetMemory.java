@@ -112,8 +112,8 @@ public final class TargetMemory {
             ServerFacts facts = LimitedNode.readFacts(primary);
             boolean evicts = allowsEviction && facts.mayEvict();
             if (facts.text("maxmemory").isEmpty()) {
-                reportDoubt("Cannot check whether the data fits: " + primary.address()
-                        + " does not report its maxmemory");
+                reportDoubt(
+                        "Cannot check whether the data fits: " + primary.address() + " does not report its maxmemory");
             } else if (facts.number("maxmemory") > 0
                     && !(evicts && facts.text("maxmemory_policy").startsWith("allkeys"))) {
                 byte[] probeKey = ascii(context.metadataKeys().probeKey(primaries.anySlotOf(primary)));
@@ -222,9 +222,8 @@ public final class TargetMemory {
             BacklogGrowth backlog,
             FreeMemory free) {
         if (estimate.minPeakBytes() > free.maxBytes && estimate.estimatedFinalBytes() <= free.estimatedBytes) {
-            warn(
-                    "The final data set would fit, but it grows larger while the commands are replayed."
-                            + " Load the files into a larger spare server, and then load its snapshot");
+            warn("The final data set would fit, but it grows larger while the commands are replayed."
+                    + " Load the files into a larger spare server, and then load its snapshot");
         }
         // The backlog may still be short at the data's peak, so the lower bound adds it only to the final size.
         long minFinalBytes = estimate.minFinalBytes() + backlog.minBytes(facts);

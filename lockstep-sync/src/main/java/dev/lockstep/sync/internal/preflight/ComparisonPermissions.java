@@ -20,7 +20,8 @@ import java.util.stream.Stream;
  */
 final class ComparisonPermissions {
 
-    private static final String GRANT_ADVICE = "Grant the permissions listed for the user 'mover' in docs/permissions.md";
+    private static final String GRANT_ADVICE =
+            "Grant the permissions listed for the user 'mover' in docs/permissions.md";
 
     /**
      * Queries whether the server has PEXPIRETIME (element 0 of the reply) and FUNCTION (element 1). The comparison uses them only if so.

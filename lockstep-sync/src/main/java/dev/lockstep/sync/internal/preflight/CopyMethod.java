@@ -93,8 +93,8 @@ public record CopyMethod(Kind kind, String refusal) {
                 new Finding(
                         Weight.FAILS,
                         "This copy was started with PSYNC and cannot be resumed key by key",
-                        "Omit --way. Or, to start a new key-by-key copy, delete the target's keys that begin"
-                                + " with " + metadataKeys.prefix());
+                        "Omit --way. Or, to start a new key-by-key copy, delete the target's keys that begin" + " with "
+                                + metadataKeys.prefix());
             case PSYNC_REVOKED ->
                 new Finding(
                         Weight.FAILS,
@@ -121,8 +121,8 @@ public record CopyMethod(Kind kind, String refusal) {
         }
         return new Finding(
                 Weight.WARNING,
-                "The source rejects PSYNC (" + refusal + "), so it is copied key by key. " + detection.describe()
-                        + ". " + KEYWISE_GUARANTEE,
+                "The source rejects PSYNC (" + refusal + "), so it is copied key by key. " + detection.describe() + ". "
+                        + KEYWISE_GUARANTEE,
                 "To preserve the order of writes, grant +psync and +replconf, or specify the name of"
                         + " a renamed PSYNC with --psync-command. See docs/sync-limits.md#copying-without-psync");
     }

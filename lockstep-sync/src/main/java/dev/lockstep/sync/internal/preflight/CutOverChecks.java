@@ -206,6 +206,7 @@ public final class CutOverChecks {
                 }
             }
         }
-        return List.of(new Finding(Weight.OK, "The source reports the counters needed to verify that writes have stopped", ""));
+        return List.of(new Finding(
+                Weight.OK, "The source reports the counters needed to verify that writes have stopped", ""));
     }
 }

@@ -195,8 +195,10 @@ public final class DryRun {
             String blocker = Membership.findConflict(records, options, isSameSource);
             return blocker == null ? List.of() : List.of(new Finding(Weight.FAILS, blocker, ""));
         } catch (ErrorReplyException e) {
-            return List.of(Finding.unchecked("Cannot determine whether other sync processes (--member) are copying to the target: "
-                    + e.getMessage(), ""));
+            return List.of(Finding.unchecked(
+                    "Cannot determine whether other sync processes (--member) are copying to the target: "
+                            + e.getMessage(),
+                    ""));
         }
     }
 
@@ -305,8 +307,8 @@ public final class DryRun {
                         "Choose another --spool, or free up disk space"));
             }
         } catch (IOException e) {
-            findings.add(Finding.unchecked("Cannot determine the free disk space in the spool directory: "
-                    + e.getMessage(), ""));
+            findings.add(Finding.unchecked(
+                    "Cannot determine the free disk space in the spool directory: " + e.getMessage(), ""));
         }
         if (largestShardBytes > options.maxSpoolBytes) {
             findings.add(new Finding(
@@ -316,8 +318,9 @@ public final class DryRun {
                             + (options.maxSpoolBytes >> 20) + " MiB: its snapshot may not fit",
                     "Increase --spool-size"));
         }
-        return findings.isEmpty() ? List.of(new Finding(Weight.OK, "The spool directory " + folder
-                + " has enough free space", "")) : findings;
+        return findings.isEmpty()
+                ? List.of(new Finding(Weight.OK, "The spool directory " + folder + " has enough free space", ""))
+                : findings;
     }
 
     private int anySlotOf(NodeAddress primary) {

@@ -161,7 +161,6 @@ final class HotKeyCheck {
 
     private static Finding unchecked(String reason) {
         return Finding.unchecked(
-                "Cannot check for large keys that change often: " + reason,
-                "Such keys are logged during the copy");
+                "Cannot check for large keys that change often: " + reason, "Such keys are logged during the copy");
     }
 }

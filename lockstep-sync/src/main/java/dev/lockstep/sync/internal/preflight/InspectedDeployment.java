@@ -193,7 +193,9 @@ public record InspectedDeployment(
         List<String> others = registry.otherNames(selection.metadataKeys());
         return others.isEmpty()
                 ? List.of()
-                : List.of(new Finding(Weight.OK, "The keys of this copy cannot collide with those of the other copies "
-                        + others, ""));
+                : List.of(new Finding(
+                        Weight.OK,
+                        "The keys of this copy cannot collide with those of the other copies " + others,
+                        ""));
     }
 }

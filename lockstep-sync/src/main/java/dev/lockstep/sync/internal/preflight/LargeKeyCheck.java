@@ -55,8 +55,7 @@ final class LargeKeyCheck {
             try (ServerConnection probe = source.probe(server.address())) {
                 search.scan(probe, server, Math.max(1, MAX_PAGES / candidates.size()));
             } catch (ErrorReplyException e) {
-                search.findings.add(
-                        Finding.unchecked("Cannot check for " + subject + ": " + e.getMessage(), ""));
+                search.findings.add(Finding.unchecked("Cannot check for " + subject + ": " + e.getMessage(), ""));
                 return search.findings;
             }
         }

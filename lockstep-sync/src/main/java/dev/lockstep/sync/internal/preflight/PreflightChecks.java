@@ -178,9 +178,8 @@ final class PreflightChecks {
         if (refusedKillCommands.isEmpty()) {
             return;
         }
-        String message =
-                "On target server " + server.address() + ", sync is not allowed to run "
-                        + String.join(", ", refusedKillCommands);
+        String message = "On target server " + server.address() + ", sync is not allowed to run "
+                + String.join(", ", refusedKillCommands);
         if (isRefused.test("watch")) {
             warn(
                     message + " or watch: a delayed write from a lost connection may be applied twice",
@@ -203,8 +202,8 @@ final class PreflightChecks {
         for (ServerFacts server : servers) {
             ServerFacts.Permissions permissions = server.permissions();
             String user = permissions.user() == null ? "the user" : "user '" + permissions.user() + "'";
-            String messagePrefix = "On " + side + " server " + server.address() + ", " + user
-                    + " is not allowed to run ";
+            String messagePrefix =
+                    "On " + side + " server " + server.address() + ", " + user + " is not allowed to run ";
             List<String> deniedOptional = new ArrayList<>(permissions.denied());
             deniedOptional.retainAll(optional);
             List<String> denied = new ArrayList<>(RequiredCommands.summarize(permissions.denied()));
@@ -242,7 +241,8 @@ final class PreflightChecks {
     }
 
     private static String grantAdvice(List<String> commands) {
-        return "Grant with ACL SETUSER: " + commands.stream().map(name -> "+" + name).collect(Collectors.joining(" "));
+        return "Grant with ACL SETUSER: "
+                + commands.stream().map(name -> "+" + name).collect(Collectors.joining(" "));
     }
 
     private void checkModules() {
@@ -505,8 +505,8 @@ final class PreflightChecks {
         long dataBytes = facts.sumAtSource("used_memory_dataset");
         if (dataBytes > capacityBytes && selection.isAll()) {
             fail(
-                    "The source's data uses " + mib(dataBytes) + ", but the target is limited to "
-                            + mib(capacityBytes) + " (maxmemory)",
+                    "The source's data uses " + mib(dataBytes) + ", but the target is limited to " + mib(capacityBytes)
+                            + " (maxmemory)",
                     "Raise maxmemory, or add shards");
         } else if (facts.sumAtSource("used_memory") > capacityBytes) {
             warn(

@@ -79,8 +79,8 @@ public final class PreflightRun {
             sources = source.queryEach(source.primaries(), Readiness::readFacts);
             PsyncSupport psyncSupport = probePsync();
             if (psyncSupport.verdict() == PsyncSupport.Verdict.NOT_READY && options.way == Way.AUTO) {
-                throw new RetryLaterException(psyncSupport.reason()
-                        + ". If this persists, choose the copy method with --way");
+                throw new RetryLaterException(
+                        psyncSupport.reason() + ". If this persists, choose the copy method with --way");
             }
             return psyncSupport;
         });

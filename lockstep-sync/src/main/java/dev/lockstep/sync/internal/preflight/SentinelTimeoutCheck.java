@@ -52,10 +52,9 @@ final class SentinelTimeoutCheck {
             }
         }
         if (!anyAnswered) {
-            throw new OperatorNeededException(
-                    "No sentinel of the source responded to SENTINEL MASTER " + name
-                            + ", so sync cannot check whether pausing writes would trigger a failover. Check the"
-                            + " sentinels in the source URI, and try again");
+            throw new OperatorNeededException("No sentinel of the source responded to SENTINEL MASTER " + name
+                    + ", so sync cannot check whether pausing writes would trigger a failover. Check the"
+                    + " sentinels in the source URI, and try again");
         }
     }
 

@@ -94,8 +94,7 @@ final class TargetProbes {
                             "Ask your provider to enable the command, or choose another target"));
         } catch (RetryLaterException e) {
             return List.of(Finding.unchecked(
-                    "Cannot determine whether the target accepts RESTORE: " + e.getMessage(),
-                    "Try again later"));
+                    "Cannot determine whether the target accepts RESTORE: " + e.getMessage(), "Try again later"));
         }
     }
 

@@ -258,18 +258,18 @@ final class ValueCompatibilityCheck {
     private List<Finding> findings() {
         List<Finding> findings = new ArrayList<>(refusals);
         if (refusedCount > MAX_REPORTED_KEYS) {
-            findings.add(
-                    new Finding(Weight.FAILS, CountText.of(refusedCount - MAX_REPORTED_KEYS, "more key")
-                            + " cannot be copied", ""));
+            findings.add(new Finding(
+                    Weight.FAILS,
+                    CountText.of(refusedCount - MAX_REPORTED_KEYS, "more key") + " cannot be copied",
+                    ""));
         }
         firstKeyByWarning.forEach((warning, key) ->
                 findings.add(new Finding(Weight.WARNING, warning + ". One affected key is the " + key, "")));
         if (!scanErrors.isEmpty()) {
-            findings.add(
-                    Finding.unchecked(
-                            "Cannot check for values that the target does not support: " + scanErrors.get(0),
-                            "This check requires +scan +type +memory|usage +dump on the source. The copy itself"
-                                    + " checks every value"));
+            findings.add(Finding.unchecked(
+                    "Cannot check for values that the target does not support: " + scanErrors.get(0),
+                    "This check requires +scan +type +memory|usage +dump on the source. The copy itself"
+                            + " checks every value"));
         }
         if (isIncomplete || skippedKeys > 0) {
             findings.add(Finding.unchecked(
@@ -289,7 +289,8 @@ final class ValueCompatibilityCheck {
                     "Accept the loss with --lose field-expiry, or leave the keys out with --exclude"));
         }
         if (findings.isEmpty()) {
-            findings.add(new Finding(Weight.OK, "The source currently has no values that the target does not support", ""));
+            findings.add(
+                    new Finding(Weight.OK, "The source currently has no values that the target does not support", ""));
         }
         return findings;
     }

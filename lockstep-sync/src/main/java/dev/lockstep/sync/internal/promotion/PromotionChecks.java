@@ -37,9 +37,8 @@ final class PromotionChecks {
                 refusals.add("Target server " + server.address() + " rejects writes (" + failure.text()
                         + "). Fix the cause, and run this command again");
             } else if (server.number("maxmemory") > 0 && !server.mayEvict() && freeBytes < MIN_FREE_BYTES) {
-                refusals.add(
-                        "Target server " + server.address()
-                                + " is out of memory. Raise its maxmemory, and run this command again");
+                refusals.add("Target server " + server.address()
+                        + " is out of memory. Raise its maxmemory, and run this command again");
             }
         }
         return refusals;
@@ -64,11 +63,10 @@ final class PromotionChecks {
     static List<String> refuseUnappliedSpool(CopyProcesses processes) {
         return processes.backlog().bytes() == 0
                 ? List.of()
-                : List.of(
-                        "Sync is making no progress applying the writes buffered in its spool ("
-                                + processes.describeBacklog()
-                                + "). Fix the cause and run this command again, or add --accept-incomplete to discard"
-                                + " these writes");
+                : List.of("Sync is making no progress applying the writes buffered in its spool ("
+                        + processes.describeBacklog()
+                        + "). Fix the cause and run this command again, or add --accept-incomplete to discard"
+                        + " these writes");
     }
 
     /** @param mayFinish whether a running copy is still applying its spool */
@@ -90,10 +88,9 @@ final class PromotionChecks {
             }
         }
         if (!selection.toString().equals(KeySelection.ALL.toString())) {
-            warnings.add(
-                    "The copy selected or mapped keys (" + selection
-                            + "). Use the same options for verify, and the inverse options when copying back;"
-                            + " otherwise the reverse copy deletes the source's other keys");
+            warnings.add("The copy selected or mapped keys (" + selection
+                    + "). Use the same options for verify, and the inverse options when copying back;"
+                    + " otherwise the reverse copy deletes the source's other keys");
         }
         target.shardsWithSlots().stream()
                 .flatMap(shard -> shard.replicas().stream())

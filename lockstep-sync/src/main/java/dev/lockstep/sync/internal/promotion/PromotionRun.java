@@ -218,8 +218,7 @@ public final class PromotionRun {
         }
         StandbyState state = StandbyState.read(node, keys, mark);
         if (state == null) {
-            throw new SyncException(
-                    "There is nothing to promote: a cut-over already ended the copy at " + mark.time());
+            throw new SyncException("There is nothing to promote: a cut-over already ended the copy at " + mark.time());
         }
         Instant promotedAt = mark.time();
         List<String> warnings = PromotionChecks.warnings(target, primaries, mark.selection());

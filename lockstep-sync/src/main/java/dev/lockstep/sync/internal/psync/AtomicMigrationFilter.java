@@ -153,8 +153,7 @@ final class AtomicMigrationFilter {
     }
 
     private static SlotsMovedException missingStart(ReplicationUnit unit) {
-        return new SlotsMovedException(
-                Message.of("sync.slots.migration-start-missing", unit.endOffset()));
+        return new SlotsMovedException(Message.of("sync.slots.migration-start-missing", unit.endOffset()));
     }
 
     /** Whether the caller must apply the last unit, and then call {@link #storePosition}, before it goes on. */

@@ -80,11 +80,10 @@ final class LateWriteRepairs {
                 canReadSource = false;
                 session.context()
                         .warnings()
-                        .accept(
-                                "Keys that expire on the target before a write reaches them may differ from the"
-                                        + " source, because " + e.getMessage()
-                                        + ". Grant the source user +dump +pexpiretime +memory|usage +multi +exec, and run"
-                                        + " lockstep verify");
+                        .accept("Keys that expire on the target before a write reaches them may differ from the"
+                                + " source, because " + e.getMessage()
+                                + ". Grant the source user +dump +pexpiretime +memory|usage +multi +exec, and run"
+                                + " lockstep verify");
             } catch (RetryLaterException e) {
                 hasTestedRead = false;
                 nextReadNanos = session.context().nowNanos() + READ_RETRY_NANOS;

@@ -156,14 +156,16 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             checkStopped();
             wait(100);
         }
-        throw new RetryLaterException(Message.join(Message.Separator.COLON, Message.of("sync.psync.snapshot-timeout", TIMEOUT.toSeconds()), lastError));
+        throw new RetryLaterException(Message.join(
+                Message.Separator.COLON, Message.of("sync.psync.snapshot-timeout", TIMEOUT.toSeconds()), lastError));
     }
 
     /** @throws RetryLaterException if this generation has been replaced by another one */
     void requireCurrent(Generation generation) throws RetryLaterException {
         checkStopped();
         if (!isCurrent(generation)) {
-            throw new RetryLaterException(snapshotError.isEmpty() ? Message.of("sync.psync.full-resync") : snapshotError);
+            throw new RetryLaterException(
+                    snapshotError.isEmpty() ? Message.of("sync.psync.full-resync") : snapshotError);
         }
     }
 
@@ -216,7 +218,9 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             case CONNECTING -> reason;
             case FULL_COPY -> Message.EMPTY;
             case CATCH_UP, LIVE ->
-                isStreaming() ? Message.EMPTY : Message.join(Message.Separator.COLON, Message.of("sync.psync.no-stream"), reason);
+                isStreaming()
+                        ? Message.EMPTY
+                        : Message.join(Message.Separator.COLON, Message.of("sync.psync.no-stream"), reason);
         };
     }
 

@@ -214,8 +214,7 @@ final class SlotExports {
         BitSet slotsOfOwner = current.view.others().values().stream()
                 .filter(slots -> slots.get(slot))
                 .findFirst()
-                .orElseThrow(() ->
-                        new SlotsMovedException(Message.of("sync.slots.unowned", slot)));
+                .orElseThrow(() -> new SlotsMovedException(Message.of("sync.slots.unowned", slot)));
         for (int other : coverage.shardNames().keySet()) {
             BitSet theirSlots =
                     current.view.others().getOrDefault(coverage.views(other).primaryId(), new BitSet());

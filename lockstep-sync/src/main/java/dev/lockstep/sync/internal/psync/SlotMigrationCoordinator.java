@@ -104,7 +104,8 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
                 || session.slots().get().isEmpty()) {
             lastCompleteNanos = nowNanos;
         } else if (nowNanos - lastCompleteNanos > FINAL_BYTES_TIMEOUT_NANOS) {
-            throw new SlotsMovedException(Message.of("sync.slots.last-slot-left", coverage.shardName(session.shardNumber())));
+            throw new SlotsMovedException(
+                    Message.of("sync.slots.last-slot-left", coverage.shardName(session.shardNumber())));
         }
         return isSettled;
     }

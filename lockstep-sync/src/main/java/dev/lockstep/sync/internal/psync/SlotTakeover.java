@@ -118,7 +118,12 @@ final class SlotTakeover {
         MovedSlotDecision.Views views = readViews(slots);
         for (int slot : slots) {
             if (MovedSlotDecision.of(views, slot) == MovedSlotDecision.ORDER_UNKNOWN) {
-                throw new SlotsMovedException(Message.of("sync.slots.unexpected-write", slot, coverage.shardName(coverage.holder(slot)), coverage.shardName(shardNumber), offset));
+                throw new SlotsMovedException(Message.of(
+                        "sync.slots.unexpected-write",
+                        slot,
+                        coverage.shardName(coverage.holder(slot)),
+                        coverage.shardName(shardNumber),
+                        offset));
             }
         }
         awaitHolders(views);
@@ -239,8 +244,7 @@ final class SlotTakeover {
                     .position()
                     .replicationId()
                     .equals(replicationId)) {
-                throw new RetryLaterException(
-                        Message.of("sync.slots.export-failover", shard));
+                throw new RetryLaterException(Message.of("sync.slots.export-failover", shard));
             }
         }
     }
@@ -379,8 +383,7 @@ final class SlotTakeover {
         BitSet gone = (BitSet) slots.clone();
         gone.andNot(readOwnView().ownedOrImporting());
         if (!gone.isEmpty()) {
-            throw new SlotsMovedException(
-                    Message.of("sync.slots.left-during-copy", coverage.shardName(shardNumber)));
+            throw new SlotsMovedException(Message.of("sync.slots.left-during-copy", coverage.shardName(shardNumber)));
         }
     }
 
@@ -394,11 +397,11 @@ final class SlotTakeover {
         reconcile(readViews(Set.of()), Long.MAX_VALUE);
         SlotView ownView = readOwnView();
         if (!ownView.isStable() || nodes.isImportingAtomically(coverage.shardName(shardNumber))) {
-            throw new RetryLaterException(Message.of("sync.slots.migrating-before-copy", coverage.shardName(shardNumber)));
+            throw new RetryLaterException(
+                    Message.of("sync.slots.migrating-before-copy", coverage.shardName(shardNumber)));
         }
         if (!ownView.owned().equals(coverage.slots(shardNumber))) {
-            throw new SlotsMovedException(
-                    Message.of("sync.slots.changed", coverage.shardName(shardNumber)));
+            throw new SlotsMovedException(Message.of("sync.slots.changed", coverage.shardName(shardNumber)));
         }
     }
 }

@@ -96,8 +96,7 @@ final class SnapshotChecks {
                 reportedShard = pendingShards.contains(reportedShard)
                         ? reportedShard
                         : pendingShards.get(pendingShards.size() - 1);
-                onWaiting.accept(
-                        Message.of("sync.copy.awaiting-checks", reportedShard));
+                onWaiting.accept(Message.of("sync.copy.awaiting-checks", reportedShard));
             }
             Thread.sleep(POLL_MILLIS);
         }

@@ -234,7 +234,8 @@ final class TransactionSender {
 
         Reply.Failure refusal = outcome.refusal();
         if (refusal != null && refusal.isTransient()) {
-            throw new RetryLaterException(Message.of("sync.server.error", primary.address(), refusal.text()), refusal.code());
+            throw new RetryLaterException(
+                    Message.of("sync.server.error", primary.address(), refusal.text()), refusal.code());
         }
         if (refusal != null) {
             throw new OperatorNeededException(

@@ -133,6 +133,7 @@ final class BitmapBody implements PayloadBody {
     }
 
     private static RdbDamageException corruptBitmap() {
-        return new RdbDamageException("a bitmap is not in the portable Roaring format, or has bits set beyond its length");
+        return new RdbDamageException(
+                "a bitmap is not in the portable Roaring format, or has bits set beyond its length");
     }
 }

@@ -169,8 +169,8 @@ final class ElementReader {
             receiver.onElement(name, LazyString.of(values.next()), NO_EXPIRY);
         }
         if (values.hasNext()) {
-            throw new RdbDamageException("a hash has more values than its template has field names (" + names.size()
-                    + ")");
+            throw new RdbDamageException(
+                    "a hash has more values than its template has field names (" + names.size() + ")");
         }
     }
 

@@ -8,7 +8,8 @@ public enum Loss {
     /** Fields of a hash no longer expire. */
     FIELD_EXPIRY("fields that expire", "They expire on the target only while sync is running; after that they persist"),
     /** Members of a set no longer expire. */
-    MEMBER_EXPIRY("members that expire", "They expire on the target only while sync is running; after that they persist"),
+    MEMBER_EXPIRY(
+            "members that expire", "They expire on the target only while sync is running; after that they persist"),
     /** Entries of a stream that a consumer released with XNACK. */
     RELEASED_ENTRIES(
             "pending entries that XNACK released",
@@ -16,8 +17,7 @@ public enum Loss {
                     + " or for the consumer that released them, until claimed with XAUTOCLAIM or XCLAIM"),
     /** The IDs with which XADD … IDMP detects a duplicate message. */
     DUPLICATE_IDS(
-            "deduplication IDs of XADD IDMP",
-            "The target will add a duplicate entry if a producer resends a message");
+            "deduplication IDs of XADD IDMP", "The target will add a duplicate entry if a producer resends a message");
 
     /** Gets the entries that XNACK released: older servers know no pending entry without a consumer, and Valkey refuses one. */
     public static final String STAND_IN_CONSUMER = "lockstep-released";
@@ -37,8 +37,8 @@ public enum Loss {
 
     /** Says that the loss happened. It names no key, so that it is shown once. */
     public String warning() {
-        return "The source has " + description + ", which the target does not support (--lose " + optionValue()
-                + "). " + effect;
+        return "The source has " + description + ", which the target does not support (--lose " + optionValue() + "). "
+                + effect;
     }
 
     /** The value that {@code --lose} takes. */

@@ -49,8 +49,8 @@ public final class ModuleData {
             } else if (kind == 5) {
                 window.skipString();
             } else {
-                throw new RdbDamageException("unknown opcode " + Long.toUnsignedString(kind)
-                        + " in module data at byte " + position);
+                throw new RdbDamageException(
+                        "unknown opcode " + Long.toUnsignedString(kind) + " in module data at byte " + position);
             }
         }
     }

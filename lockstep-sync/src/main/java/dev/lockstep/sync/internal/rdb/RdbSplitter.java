@@ -183,8 +183,8 @@ public final class RdbSplitter {
             long first = window.readCount();
             long last = window.readCount();
             if (first > last || last >= KeySlot.COUNT) {
-                throw new RdbDamageException("invalid slot range " + first + "-" + last
-                        + " in the slot import at byte " + position);
+                throw new RdbDamageException(
+                        "invalid slot range " + first + "-" + last + " in the slot import at byte " + position);
             }
             slots.set((int) first, (int) last + 1);
         }
@@ -213,8 +213,8 @@ public final class RdbSplitter {
         window.pin();
         window.skipString(maxKeyBytes);
         if (!key.readCopy(window.data(), window.pinnedIndex(), window.index(), maxKeyBytes)) {
-            throw new RdbDamageException("the key name at byte " + position + " exceeds the limit of " + maxKeyBytes
-                    + " bytes");
+            throw new RdbDamageException(
+                    "the key name at byte " + position + " exceeds the limit of " + maxKeyBytes + " bytes");
         }
         keySeen = true;
     }
@@ -272,8 +272,8 @@ public final class RdbSplitter {
         long position = window.position();
         long stored = window.readLongLE();
         if (verifiesChecksum && stored != 0 && stored != computed) {
-            RdbDamageException damage =
-                    new RdbDamageException("the checksum at the end of the file does not match, so any value may be corrupt");
+            RdbDamageException damage = new RdbDamageException(
+                    "the checksum at the end of the file does not match, so any value may be corrupt");
             throw new OperatorNeededException(
                     "Snapshot checksum mismatch at byte " + position + " (stored " + Long.toHexString(stored)
                             + ", computed " + Long.toHexString(computed)

@@ -51,8 +51,8 @@ final class RdbWindow {
     /** @param computesChecksum whether the checksum of all bytes is wanted */
     RdbWindow(SnapshotBytes snapshot, int size, boolean computesChecksum) {
         if (size < MIN_BYTES) {
-            throw new IllegalArgumentException("The window size must be at least " + MIN_BYTES + " bytes, but was "
-                    + size);
+            throw new IllegalArgumentException(
+                    "The window size must be at least " + MIN_BYTES + " bytes, but was " + size);
         }
         this.snapshot = snapshot;
         this.maxBytes = size;
@@ -219,8 +219,8 @@ final class RdbWindow {
                 throw new RdbDamageException("unexpected end of the snapshot at byte " + (base + limit));
             }
             if (read == 0) {
-                throw new IllegalStateException("Snapshot read returned neither data nor end of file at byte "
-                        + (base + limit));
+                throw new IllegalStateException(
+                        "Snapshot read returned neither data nor end of file at byte " + (base + limit));
             }
             limit += read;
         }

@@ -100,7 +100,8 @@ public final class SnapshotMetadata {
         } catch (NumberFormatException e) {
             throw new OperatorNeededException(
                     "Invalid value '" + value + "' for the snapshot's auxiliary field '" + name
-                            + "': expected a number", e);
+                            + "': expected a number",
+                    e);
         }
     }
 }

@@ -15,8 +15,8 @@ final class UnknownOpcodes {
             case 22, 23 ->
                 format.isValkey()
                         ? unknown(code, format)
-                        : "type byte " + code
-                                + ", a hash with field TTLs written by a release candidate of Redis 7.4. " + UPGRADE;
+                        : "type byte " + code + ", a hash with field TTLs written by a release candidate of Redis 7.4. "
+                                + UPGRADE;
             case 242 ->
                 format.isValkey()
                         ? "byte 242, a command embedded in the snapshot. Valkey 9.2 sends these only to"

@@ -107,8 +107,7 @@ final class ValueSkipper {
             } else if (tag == 0 || tag == 3) {
                 window.skipString();
             } else {
-                throw new RdbDamageException(
-                        "unknown array element type " + tag + " before byte " + window.position());
+                throw new RdbDamageException("unknown array element type " + tag + " before byte " + window.position());
             }
         }
     }
@@ -128,8 +127,8 @@ final class ValueSkipper {
             }
             return count;
         } else if (form != 1) {
-            throw new RdbDamageException("unknown hash template encoding " + form + " before byte "
-                    + window.position());
+            throw new RdbDamageException(
+                    "unknown hash template encoding " + form + " before byte " + window.position());
         }
         long count = window.readCount();
         skipStrings(count);

@@ -93,7 +93,8 @@ public final class ServerConnection implements AutoCloseable {
     public Reply requireSuccess(Reply reply, RespCommand command) throws RetryLaterException {
         if (reply instanceof Reply.Failure failure) {
             throw failure.toRetryOrThrow(
-                    Message.of("sync.server.rejected", node(), command.name(), failure.text()), advice(command, failure));
+                    Message.of("sync.server.rejected", node(), command.name(), failure.text()),
+                    advice(command, failure));
         }
         return reply;
     }
@@ -164,8 +165,7 @@ public final class ServerConnection implements AutoCloseable {
             } catch (TimeoutException e) {
                 // the loop checks whether bytes have moved meanwhile
             } catch (ExecutionException e) {
-                throw RetryLaterException.unanswered(
-                        Message.from(RetryLaterException.of(e)));
+                throw RetryLaterException.unanswered(Message.from(RetryLaterException.of(e)));
             }
         }
         throw RetryLaterException.unanswered(Message.of("sync.server.silent", node(), timeout.toMillis()));

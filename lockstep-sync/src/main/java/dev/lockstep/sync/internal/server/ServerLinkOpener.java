@@ -142,7 +142,11 @@ public final class ServerLinkOpener {
                 .connect(node.host(), node.port())
                 .addListener(connected -> {
                     if (!connected.isSuccess()) {
-                        attempt.fail(Message.of("sync.server.unreachable", node, RetryLaterException.causesMessage(connected.cause()), NameResolver.describe(node)));
+                        attempt.fail(Message.of(
+                                "sync.server.unreachable",
+                                node,
+                                RetryLaterException.causesMessage(connected.cause()),
+                                NameResolver.describe(node)));
                     }
                 });
         return attempt.result;
@@ -224,8 +228,8 @@ public final class ServerLinkOpener {
         }
 
         void failAndClose(ServerLink link, Message context, Reply.Failure error) {
-            result.completeExceptionally(
-                    new ErrorReplyException(Message.of("sync.server.setup-rejected", node, context, error.text()), error.text()));
+            result.completeExceptionally(new ErrorReplyException(
+                    Message.of("sync.server.setup-rejected", node, context, error.text()), error.text()));
             link.close();
         }
 

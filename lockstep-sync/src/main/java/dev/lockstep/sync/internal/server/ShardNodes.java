@@ -61,7 +61,9 @@ public final class ShardNodes {
 
     /** Why none of these shards has a node to replicate from, as text for the user, with the first shard as an example. */
     public static Message whyNoneToReplicate(List<Shard> shards) {
-        return Message.of("sync.server.none-to-replicate", describe(shards.stream().limit(1).flatMap(Shard::nodes)));
+        return Message.of(
+                "sync.server.none-to-replicate",
+                describe(shards.stream().limit(1).flatMap(Shard::nodes)));
     }
 
     /** The seeds that last called themselves primaries, although the shard has another. They may not answer any more. */
@@ -98,8 +100,8 @@ public final class ShardNodes {
     /** {@link Node#toString} in a form that can be translated. */
     private static Message describeNode(Node node) {
         ReplicationInfo info = node.info();
-        Message text = Message.verbatim(
-                node.address() + (info == null ? "" : " " + info.role() + " " + info.position().brief()));
+        Message text = Message.verbatim(node.address()
+                + (info == null ? "" : " " + info.role() + " " + info.position().brief()));
         if (info != null && !info.linkUp()) {
             text = Message.of("sync.server.link-down", text);
         }

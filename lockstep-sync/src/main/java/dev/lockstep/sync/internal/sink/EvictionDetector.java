@@ -111,8 +111,8 @@ public final class EvictionDetector {
         long baseline = baselineByRunId.getOrDefault(server.text("run_id"), 0L);
         long evicted = current < baseline ? current : current - baseline; // CONFIG RESETSTAT begins again at 0
         if (evicted > 0) {
-            throw new DivergenceException(
-                    String.format(Locale.ROOT, "target node %s has evicted keys (%,d so far)", server.address(), evicted));
+            throw new DivergenceException(String.format(
+                    Locale.ROOT, "target node %s has evicted keys (%,d so far)", server.address(), evicted));
         }
     }
 }

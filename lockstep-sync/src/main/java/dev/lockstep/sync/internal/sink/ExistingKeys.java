@@ -63,9 +63,8 @@ public final class ExistingKeys {
         KeyCounter counter = count(Integer.MAX_VALUE);
         if (counter.hasStagedKeys) {
             context.warnings()
-                    .accept(
-                            "An unfinished load has left keys with the prefix lockstep:load: on the target. Run"
-                                    + " the load again to remove them");
+                    .accept("An unfinished load has left keys with the prefix lockstep:load: on the target. Run"
+                            + " the load again to remove them");
         }
         if (counter.example != null) {
             throw new SyncException("The target already has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")

@@ -33,7 +33,8 @@ public final class LargeKeyFailures {
         }
         String keyDescription = String.format(Locale.ROOT, "%s, about %,d MiB", key, Math.max(1, bytes >> 20));
         if (failureCounts.merge(key, 1, Integer::sum) < MAX_ATTEMPTS) {
-            return new RetryLaterException(Message.of("sync.target.large-key-failed", keyDescription, Message.from(cause)));
+            return new RetryLaterException(
+                    Message.of("sync.target.large-key-failed", keyDescription, Message.from(cause)));
         }
         throw new OperatorNeededException(
                 MAX_ATTEMPTS + " attempts to copy the " + keyDescription + ", have failed; last error: "

@@ -49,7 +49,8 @@ public final class LeaseKeeper implements AutoCloseable {
             }
         } catch (RetryLaterException e) {
             keeper.close();
-            throw new OperatorNeededException("Cannot acquire the lease (write lock) on the target: " + e.getMessage(), e);
+            throw new OperatorNeededException(
+                    "Cannot acquire the lease (write lock) on the target: " + e.getMessage(), e);
         } catch (RuntimeException | InterruptedException e) {
             keeper.close();
             throw e;

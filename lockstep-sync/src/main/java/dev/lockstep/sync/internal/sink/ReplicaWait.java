@@ -190,7 +190,8 @@ public final class ReplicaWait {
                 throw new RetryLaterException(Message.of("sync.target.wait-disconnected"));
             }
         } while (context.nowNanos() - startNanos < context.timeout().toNanos());
-        throw new RetryLaterException(Message.of("sync.target.replica-lag", context.timeout().toMillis()));
+        throw new RetryLaterException(
+                Message.of("sync.target.replica-lag", context.timeout().toMillis()));
     }
 
     private void awaitReplies() throws RetryLaterException, InterruptedException {

@@ -178,8 +178,7 @@ public record ShardRecord(
     ShardRecord resumePointGiven(ShardRecord latest) {
         boolean isOlder = offset < latest.offset;
         if (copyId != latest.copyId || repairs < latest.repairs || (isOlder && !slots.equals(latest.slots))) {
-            throw new DivergenceException(
-                    "a target server restarted with data that is too old to resume from");
+            throw new DivergenceException("a target server restarted with data that is too old to resume from");
         }
         ShardRecord earlier = isOlder ? this : latest;
         return earlier.withSnapshotPosition(Math.min(snapshotPosition, latest.snapshotPosition))

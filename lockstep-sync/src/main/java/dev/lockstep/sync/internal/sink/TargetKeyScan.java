@@ -195,8 +195,11 @@ public final class TargetKeyScan {
             BitSet open = new BitSet();
             Stream.of(view.migrating(), view.importing())
                     .forEach(moves -> moves.keySet().forEach(open::set));
-            throw slotsMovingError(
-                    Message.of("sync.target.open-slots", primary.address(), SlotRange.text(SlotRange.of(open)), primary.address()));
+            throw slotsMovingError(Message.of(
+                    "sync.target.open-slots",
+                    primary.address(),
+                    SlotRange.text(SlotRange.of(open)),
+                    primary.address()));
         }
         return view.owned();
     }

@@ -170,9 +170,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
         return pendingLargeWrites.entrySet().stream()
                 .max(Map.Entry.comparingByValue())
                 .map(largest -> largeKeyFailures.recordFailure(
-                        largest.getKey(),
-                        largest.getValue(),
-                        RetryLaterException.unanswered(Message.from(cause))))
+                        largest.getKey(), largest.getValue(), RetryLaterException.unanswered(Message.from(cause))))
                 .orElse(cause);
     }
 

@@ -82,7 +82,8 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         Topology topology = target.topology();
         for (Shard shard : topology.shards()) {
             if (shard.primary() == null || !shard.primary().reachable()) {
-                throw new RetryLaterException(Message.of("sync.target.shard-unreachable", shard.name(), ShardNodes.describe(shard)));
+                throw new RetryLaterException(
+                        Message.of("sync.target.shard-unreachable", shard.name(), ShardNodes.describe(shard)));
             }
         }
         List<NodeAddress> owners = new ArrayList<>();

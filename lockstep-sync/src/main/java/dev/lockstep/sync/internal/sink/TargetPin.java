@@ -137,9 +137,8 @@ public final class TargetPin {
             pinned = latest;
             saveFailed = false;
         } catch (IOException e) {
-            String message =
-                    "Cannot write the file " + file + ", which pins the target's identity: " + e
-                            + ". Free up disk space, or choose another --spool";
+            String message = "Cannot write the file " + file + ", which pins the target's identity: " + e
+                    + ". Free up disk space, or choose another --spool";
             if (pinned == null) {
                 throw new OperatorNeededException(message, e);
             }

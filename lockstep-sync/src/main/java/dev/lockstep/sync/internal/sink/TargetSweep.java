@@ -277,7 +277,11 @@ public final class TargetSweep {
                 reply -> {
                     if (reply instanceof Reply.Failure failure) {
                         primary.fail(new TargetNode.WriteFailure(
-                                Message.of("sync.server.rejected", primary.address(), new String(command, StandardCharsets.US_ASCII), failure.text()),
+                                Message.of(
+                                        "sync.server.rejected",
+                                        primary.address(),
+                                        new String(command, StandardCharsets.US_ASCII),
+                                        failure.text()),
                                 failure,
                                 -1));
                     }

@@ -136,9 +136,8 @@ public final class AbandonmentWatcher implements AutoCloseable {
         pairs.keySet().retainAll(formerPrimaries.stream().map(Node::address).toList());
         pairs.values().removeIf(pair -> !pair.followed.equals(followed.address()));
         addressHasMoved = addressMoves.isAbandoned(followed);
-        Message newProblem = addressHasMoved
-                ? Message.of("sync.source.address-moved", followed.address(), commandName)
-                : null;
+        Message newProblem =
+                addressHasMoved ? Message.of("sync.source.address-moved", followed.address(), commandName) : null;
         for (Node former : formerPrimaries) {
             PrimaryPair pair =
                     pairs.computeIfAbsent(former.address(), address -> new PrimaryPair(address, followed.address()));

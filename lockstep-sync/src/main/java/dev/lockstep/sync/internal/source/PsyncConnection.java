@@ -336,8 +336,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     private Generation generation() {
         Generation current = generation;
         if (current == null) {
-            throw new OperatorNeededException("Unexpected +CONTINUE from " + node
-                    + ": no partial resync was requested");
+            throw new OperatorNeededException(
+                    "Unexpected +CONTINUE from " + node + ": no partial resync was requested");
         }
         return current;
     }
@@ -522,7 +522,9 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (isEnded()) {
             return;
         }
-        Message text = receivingSnapshot ? PsyncRefusal.brokenSnapshot(node, reason, saveFailed) : Message.join(Message.Separator.COLON, Message.verbatim(node.toString()), reason);
+        Message text = receivingSnapshot
+                ? PsyncRefusal.brokenSnapshot(node, reason, saveFailed)
+                : Message.join(Message.Separator.COLON, Message.verbatim(node.toString()), reason);
         if (streaming || receivingSnapshot) {
             owner.onConnectionLost(text);
         } else {

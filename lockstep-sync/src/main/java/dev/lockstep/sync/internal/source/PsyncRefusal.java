@@ -42,13 +42,11 @@ final class PsyncRefusal {
             case "NOAUTH", "WRONGPASS" -> Message.of("sync.psync.wrong-credentials");
             case "NOPERM" -> Message.of("sync.psync.no-permission");
             case "LOADING" -> Message.of("sync.psync.loading");
-            case "NOMASTERLINK", "MASTERDOWN" ->
-                Message.of("sync.psync.link-down");
-            default ->
-                isPermanent(error)
-                        ? Message.of("sync.psync.unsupported")
-                        : Message.EMPTY;
+            case "NOMASTERLINK", "MASTERDOWN" -> Message.of("sync.psync.link-down");
+            default -> isPermanent(error) ? Message.of("sync.psync.unsupported") : Message.EMPTY;
         };
-        return remedy.isEmpty() ? Message.of("sync.psync.rejected", node, shown) : Message.of("sync.psync.rejected-because", node, remedy, shown);
+        return remedy.isEmpty()
+                ? Message.of("sync.psync.rejected", node, shown)
+                : Message.of("sync.psync.rejected-because", node, remedy, shown);
     }
 }

@@ -53,11 +53,14 @@ public record PsyncSupport(Verdict verdict, String reason) {
     /** Returns the worst result of these shards. A shard without a reachable node counts as not ready, since it might refuse PSYNC. */
     public static PsyncSupport probe(ServerAccess source, List<Shard> shards, PsyncName name)
             throws InterruptedException {
-        PsyncSupport worst = shards.isEmpty() ? new PsyncSupport(Verdict.NOT_READY, "no shard has been discovered") : SUPPORTED;
+        PsyncSupport worst =
+                shards.isEmpty() ? new PsyncSupport(Verdict.NOT_READY, "no shard has been discovered") : SUPPORTED;
         for (Shard shard : shards) {
             NodeAddress node = name.nodeToReplicate(shard).orElse(null);
             PsyncSupport support = node == null
-                    ? new PsyncSupport(Verdict.NOT_READY, ShardNodes.whyNoneToReplicate(List.of(shard)).toString())
+                    ? new PsyncSupport(
+                            Verdict.NOT_READY,
+                            ShardNodes.whyNoneToReplicate(List.of(shard)).toString())
                     : new NodeProbe(source, node, name.forNode(node)).run();
             if (support.verdict == Verdict.REFUSED) {
                 return support;

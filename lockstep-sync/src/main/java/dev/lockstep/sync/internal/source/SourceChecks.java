@@ -53,8 +53,7 @@ public final class SourceChecks {
         return Optional.of(
                 ignored || makesRoom || hasBacklog || isNegligible
                         ? new Finding(Weight.WARNING, message, advice)
-                        : new Finding(
-                                Weight.FAILS, message, advice + ". To start anyway, add --ignore-source-memory"));
+                        : new Finding(Weight.FAILS, message, advice + ". To start anyway, add --ignore-source-memory"));
     }
 
     private static String describeWriteRefusal(ServerFacts server) {

@@ -120,7 +120,8 @@ class MomentSelectorTest {
         Path increment = MadeBackup.files(folder(), ".*incr.aof").get(0);
         Files.write(increment, Arrays.copyOf(Files.readAllBytes(increment), (int) Files.size(increment) - 10));
 
-        assertThatThrownBy(MadeBackup.choice(folder())::latest).hasMessageContaining("usable restore point is " + before);
+        assertThatThrownBy(MadeBackup.choice(folder())::latest)
+                .hasMessageContaining("usable restore point is " + before);
         assertThat(MadeBackup.data(MadeBackup.choice(folder()).at(before, 0))).endsWith("a 1;");
         assertThat(MadeBackup.data(salvaged(folder()))).endsWith("a 1;");
     }

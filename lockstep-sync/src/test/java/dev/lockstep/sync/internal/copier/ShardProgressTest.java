@@ -52,7 +52,9 @@ class ShardProgressTest {
                 .returns("no stream", SyncProgress.Lane::problem)
                 .returns(true, SyncProgress.Lane::isHindered);
         progress.setPhase(ShardRecord.Phase.LIVE);
-        assertThat(progress.toLane(0, phase -> Message.EMPTY, Message.verbatim("too slow")).problem()).isEmpty();
+        assertThat(progress.toLane(0, phase -> Message.EMPTY, Message.verbatim("too slow"))
+                        .problem())
+                .isEmpty();
     }
 
     @Test
@@ -96,7 +98,9 @@ class ShardProgressTest {
         progress.onStreamProgress(100, 100, 100, 0);
         nanos += 6_000_000_000L;
 
-        assertThat(progress.toLane(0, phase -> Message.verbatim("no connection"), Message.EMPTY).lagMillis()).isEqualTo(6_000);
+        assertThat(progress.toLane(0, phase -> Message.verbatim("no connection"), Message.EMPTY)
+                        .lagMillis())
+                .isEqualTo(6_000);
     }
 
     @Test

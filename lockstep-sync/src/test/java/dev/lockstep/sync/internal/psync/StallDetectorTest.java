@@ -17,8 +17,9 @@ class StallDetectorTest {
         Latencies near = new Latencies(RoundTripTime.ZERO, RoundTripTime.ZERO);
         LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(true, 0, prompt, settled, false, near);
         return stall.stallReason(
-                new StallDetector.State(stage, stream, waiting, SECONDS.toNanos(crossingSeconds)),
-                SECONDS.toNanos(second)).toString();
+                        new StallDetector.State(stage, stream, waiting, SECONDS.toNanos(crossingSeconds)),
+                        SECONDS.toNanos(second))
+                .toString();
     }
 
     @ParameterizedTest

@@ -116,8 +116,7 @@ class DumpPayloadTest {
         assertThat(warnings).singleElement().asString().contains("BLESS");
         byte[] both = marked(17, 241, 243, 1, 9, 9, 9, 9, 2, 5, 0);
         assertThat(lossless(both, RdbFormat.REDIS_8_8)).isEqualTo(marked(13, 243, 1, 9, 9, 9, 9, 2, 5, 0));
-        assertThatThrownBy(() -> lossless(both, REDIS_7_0))
-                .hasMessageContainingAll("module metadata", "--exclude");
+        assertThatThrownBy(() -> lossless(both, REDIS_7_0)).hasMessageContainingAll("module metadata", "--exclude");
     }
 
     @Test

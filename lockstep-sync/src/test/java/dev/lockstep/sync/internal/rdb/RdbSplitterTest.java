@@ -410,7 +410,8 @@ class RdbSplitterTest {
 
         assertThat(reason("HTTP/1.1 200 OK".getBytes(UTF_8)))
                 .isEqualTo("The snapshot begins with 'HTTP/1.1 '; expected REDIS or VALKEY and a version.");
-        assertThat(reason(Arrays.copyOf(good, 9))).isEqualTo("unexpected end of the snapshot at byte 9, before the first key");
+        assertThat(reason(Arrays.copyOf(good, 9)))
+                .isEqualTo("unexpected end of the snapshot at byte 9, before the first key");
         assertThat(reason(RdbBytes.of("REDIS0012").octets(243).end()))
                 .startsWith("at byte 9, before the first key: found byte 243");
         assertThat(reason(badChecksum))

@@ -260,7 +260,8 @@ class PsyncSourceTest {
                     impatient())) {
                 received.awaitTold("disconnected", 1);
                 assertThat(received.reported)
-                        .anyMatch(text -> text.contains("has sent no data for 300 ms, and is not responding on other connections either"));
+                        .anyMatch(text -> text.contains(
+                                "has sent no data for 300 ms, and is not responding on other connections either"));
             }
         }
     }
@@ -290,8 +291,8 @@ class PsyncSourceTest {
             Files.move(generation, aside); // no file can be made there any more
             received.awaitTold("waiting", 1);
             assertThat(received.reported)
-                    .anyMatch(
-                            reported -> reported.matches(".*cannot write to the spool.*The spool directory /.*Free up space.*"));
+                    .anyMatch(reported ->
+                            reported.matches(".*cannot write to the spool.*The spool directory /.*Free up space.*"));
             long end = received.current().endOffset();
             Files.move(aside, generation);
             Received.until("it goes on", () -> received.current().endOffset() > end);

@@ -71,10 +71,7 @@ public record Problem(Kind kind, Message message, boolean permanent, ProblemCaus
     public Problem withDnsDetails(NodeAddress address) {
         return cause.isOutOfReach()
                 ? new Problem(
-                        kind,
-                        Message.join(Separator.NONE, message, NameResolver.describeMessage(address)),
-                        permanent,
-                        cause)
+                        kind, Message.join(Separator.NONE, message, NameResolver.describe(address)), permanent, cause)
                 : this;
     }
 

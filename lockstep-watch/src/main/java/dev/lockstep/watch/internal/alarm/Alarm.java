@@ -116,7 +116,8 @@ public record Alarm(
     }
 
     private static Message summarize(String label, String name, Issue issue) {
-        return Message.of("watch.alarm.summary", label, name, issue.code(), issue.text().where(), describe(label, issue));
+        return Message.of(
+                "watch.alarm.summary", label, name, issue.code(), issue.text().where(), describe(label, issue));
     }
 
     private static Message describe(String label, Issue issue) {

@@ -147,7 +147,8 @@ public final class Outbox {
                 List.copyOf(firingByKey.values()),
                 queue.stream()
                         .filter(each -> !(receiver.isAtMostOnce() && isInFlight(each)))
-                        .map(each -> new Waiting(each.alarm, each.attempts, Objects.toString(each.problem, null), each.problem))
+                        .map(each -> new Waiting(
+                                each.alarm, each.attempts, Objects.toString(each.problem, null), each.problem))
                         .toList());
     }
 
@@ -192,8 +193,8 @@ public final class Outbox {
                 && alarm.finding().level() == Severity.ERROR
                 && countQueuedWithKeyOf(alarm) > 1) {
             // Alertmanager sends no notification for an alert that is resolved as it arrives, so add an event.
-            queue.add(new QueuedAlarm(
-                    new Alarm(1, alarm.at(), Alarm.EVENT, alarm.name(), alarm.summary(), alarm.label(), alarm.finding())));
+            queue.add(new QueuedAlarm(new Alarm(
+                    1, alarm.at(), Alarm.EVENT, alarm.name(), alarm.summary(), alarm.label(), alarm.finding())));
         }
         if (queue.size() > MAX_QUEUED) {
             droppable()
@@ -315,7 +316,8 @@ public final class Outbox {
                     && known != null
                     && known.finding().level() != alarm.finding().level()) {
                 // In Alertmanager the severity is a label, so a new severity is a new alert. Resolve the old alert.
-                alarms.add(new Alarm(1, alarm.at(), Alarm.RESOLVED, known.name(), known.summary(), known.label(), known.finding()));
+                alarms.add(new Alarm(
+                        1, alarm.at(), Alarm.RESOLVED, known.name(), known.summary(), known.label(), known.finding()));
             }
             alarms.add(alarm);
             if (receiver.isAtMostOnce()) {
@@ -365,11 +367,7 @@ public final class Outbox {
             if (receiver.isAtMostOnce()) {
                 giveUp(each, reason);
             } else if ((failure.refused || each.attempts >= FAILURE_THRESHOLD) && countFailureOnce(each)) {
-                LOG.warn(
-                        "Cannot deliver an alarm to {}: {}. Will retry: {}",
-                        name,
-                        reason,
-                        each.alarm.summary());
+                LOG.warn("Cannot deliver an alarm to {}: {}. Will retry: {}", name, reason, each.alarm.summary());
             }
         }
         if (receiver.isAtMostOnce()) {

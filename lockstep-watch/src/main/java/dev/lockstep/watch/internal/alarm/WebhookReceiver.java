@@ -84,8 +84,8 @@ public final class WebhookReceiver implements AlarmReceiver {
                 .filter(each ->
                         formatAndAddress.length == 2 && each.optionName().equalsIgnoreCase(formatAndAddress[0]))
                 .findFirst()
-                .orElseThrow(() ->
-                        new IllegalArgumentException("Invalid value for --alarm: expected FORM=URL, where FORM is one of "
+                .orElseThrow(() -> new IllegalArgumentException(
+                        "Invalid value for --alarm: expected FORM=URL, where FORM is one of "
                                 + String.join(
                                         ", ",
                                         Arrays.stream(AlarmFormat.values())
@@ -124,13 +124,14 @@ public final class WebhookReceiver implements AlarmReceiver {
                     .getOrDefault(text.substring("env:".length()), "")
                     .strip();
             if (value.isEmpty()) {
-                throw new IllegalArgumentException(option + " " + text + ": the environment variable is not set or is empty");
+                throw new IllegalArgumentException(
+                        option + " " + text + ": the environment variable is not set or is empty");
             }
             return () -> value;
         }
         if (!text.matches("file:.+")) {
-            throw new IllegalArgumentException(option
-                    + " must be given as file:PATH or env:NAME, to keep the value out of the process list");
+            throw new IllegalArgumentException(
+                    option + " must be given as file:PATH or env:NAME, to keep the value out of the process list");
         }
         Path path = TypedPath.of(text.substring("file:".length()));
         SecretFile file = new SecretFile(option, path, "");
@@ -195,8 +196,7 @@ public final class WebhookReceiver implements AlarmReceiver {
                                 target.uri,
                                 AlarmFormat.forPagerDuty(alarms.get(0), Objects.requireNonNull(target.secret), true)));
             } catch (DeliveryException e) {
-                throw DeliveryException.refused(
-                        Message.of("watch.delivery.test-unresolved", e.localizableMessage()));
+                throw DeliveryException.refused(Message.of("watch.delivery.test-unresolved", e.localizableMessage()));
             }
         }
     }

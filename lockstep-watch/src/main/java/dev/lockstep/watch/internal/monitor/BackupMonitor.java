@@ -68,7 +68,8 @@ public final class BackupMonitor {
             if (elapsedMillis >= INTERVAL_MILLIS) {
                 readStartedAtMillis = nowMillis;
                 pendingRead = CompletableFuture.supplyAsync(reader, executor)
-                        .exceptionally(failure -> BackupReport.unreadable(folder, Message.verbatim(failure.toString())));
+                        .exceptionally(
+                                failure -> BackupReport.unreadable(folder, Message.verbatim(failure.toString())));
             }
         } else if (pendingRead.isDone()) {
             applyReport(pendingRead.join(), nowMillis);

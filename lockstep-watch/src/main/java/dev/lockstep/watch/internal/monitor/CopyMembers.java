@@ -160,7 +160,9 @@ final class CopyMembers {
         for (CopyState state : states) {
             if (state.problem() != null) {
                 Message problem = Texts.orEnglish(state.problemMessage(), state.problem());
-                return state.member() == null ? problem : Message.of("watch.copy.member-problem", state.member(), problem);
+                return state.member() == null
+                        ? problem
+                        : Message.of("watch.copy.member-problem", state.member(), problem);
             }
         }
         return null;

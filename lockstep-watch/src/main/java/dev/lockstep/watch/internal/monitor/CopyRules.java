@@ -148,12 +148,12 @@ public final class CopyRules {
             switch (member.status()) {
                 case MemberView.UNREACHABLE ->
                     findings.add(unreachable(subject, member.url(), member.silenceMessage()));
-                case MemberView.MISSING -> findings.add(membershipFinding(Message.of("watch.copy.member-missing", subject)));
+                case MemberView.MISSING ->
+                    findings.add(membershipFinding(Message.of("watch.copy.member-missing", subject)));
                 case MemberView.DUPLICATE ->
                     findings.add(membershipFinding(Message.of("watch.copy.member-duplicate", subject, member.url())));
                 case MemberView.FOREIGN ->
-                    findings.add(
-                            membershipFinding(Message.of("watch.copy.member-foreign", member.url(), job)));
+                    findings.add(membershipFinding(Message.of("watch.copy.member-foreign", member.url(), job)));
                 default -> {}
             }
         }

@@ -367,7 +367,12 @@ public final class DeploymentMonitor {
         if (hidden.isPresent()) {
             HiddenReplica replica = hidden.get();
             return new NodeState(
-                    address, state, since, replica.lagBytes(), lagMillis(replica, primary), replica.explanationMessage());
+                    address,
+                    state,
+                    since,
+                    replica.lagBytes(),
+                    lagMillis(replica, primary),
+                    replica.explanationMessage());
         }
         if (primary == null
                 || node.equals(primary)
@@ -470,7 +475,8 @@ public final class DeploymentMonitor {
 
     public DeploymentState state(Verdict verdict, DoctorScheduler doctor) {
         List<SentinelState> sentinels = observation.watcher().sentinels().stream()
-                .map(view -> new SentinelState(view.address().toString(), view.reachable(), view.problem(), view.problemMessage()))
+                .map(view -> new SentinelState(
+                        view.address().toString(), view.reachable(), view.problem(), view.problemMessage()))
                 .toList();
         List<Message> limitations = limitations();
         return new DeploymentState(
@@ -483,7 +489,9 @@ public final class DeploymentMonitor {
                 doctor.isExamined(),
                 verdict.findings(),
                 verdict.accepted(),
-                Stream.concat(data.notChecked().stream(), doctor.notChecked().stream().map(this::skipped))
+                Stream.concat(
+                                data.notChecked().stream(),
+                                doctor.notChecked().stream().map(this::skipped))
                         .toList(),
                 topology.unkeptPromises(),
                 limitations.stream().map(Message::toString).toList(),
@@ -500,10 +508,7 @@ public final class DeploymentMonitor {
         List<Message> limitations = new ArrayList<>(Promises.describeMessages(topology.unkeptPromiseMessages()));
         if (topology.unkeptPromises().containsKey(Promise.LOSSES_REPORTED)) {
             boolean hasRunIds = topology.shards().stream().flatMap(Shard::nodes).anyMatch(node -> node.runId() != null);
-            limitations.add(
-                    hasRunIds
-                            ? Message.of("watch.limit.run-id")
-                            : Message.of("watch.limit.no-run-id"));
+            limitations.add(hasRunIds ? Message.of("watch.limit.run-id") : Message.of("watch.limit.no-run-id"));
         }
         return limitations;
     }

@@ -116,7 +116,8 @@ public final class HistoryStore implements AutoCloseable {
         } catch (IOException e) {
             String reason = e.getClass() == IOException.class ? e.getMessage() : e.toString();
             throw new UncheckedIOException(
-                    "Cannot use history directory " + folder + " (" + reason + "). Specify a different directory with --history",
+                    "Cannot use history directory " + folder + " (" + reason
+                            + "). Specify a different directory with --history",
                     e);
         }
     }
@@ -135,7 +136,10 @@ public final class HistoryStore implements AutoCloseable {
             Stored stored = parse(Files.readAllBytes(file));
             if (stored == null) {
                 Path damagedFile = Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
-                LOG.warn("The history file of {} is corrupt and was moved to {}; starting with an empty history", name, damagedFile);
+                LOG.warn(
+                        "The history file of {} is corrupt and was moved to {}; starting with an empty history",
+                        name,
+                        damagedFile);
                 return Stored.EMPTY;
             }
             return stored;
@@ -143,7 +147,8 @@ public final class HistoryStore implements AutoCloseable {
             return Stored.EMPTY;
         } catch (IOException e) {
             throw new UncheckedIOException(
-                    "Cannot read " + file + " (" + e.getMessage() + "). Specify a different directory with --history", e);
+                    "Cannot read " + file + " (" + e.getMessage() + "). Specify a different directory with --history",
+                    e);
         }
     }
 
@@ -152,8 +157,8 @@ public final class HistoryStore implements AutoCloseable {
         try {
             Header header = Json.MAPPER.readValue(bytes, Header.class);
             if (header != null && header.format > FORMAT_VERSION) {
-                throw new IOException(
-                        "written by a newer Lockstep version in format " + header.format + ", expected " + FORMAT_VERSION);
+                throw new IOException("written by a newer Lockstep version in format " + header.format + ", expected "
+                        + FORMAT_VERSION);
             }
             return Json.MAPPER.readValue(bytes, Stored.class);
         } catch (JacksonException damaged) {
@@ -168,7 +173,10 @@ public final class HistoryStore implements AutoCloseable {
             failing = false;
         } catch (IOException e) {
             if (!failing) {
-                LOG.warn("Cannot write the history to {} ({}). Keeping it in memory until writing succeeds", folder, e.toString());
+                LOG.warn(
+                        "Cannot write the history to {} ({}). Keeping it in memory until writing succeeds",
+                        folder,
+                        e.toString());
             }
             failing = true;
         }

@@ -87,7 +87,11 @@ public final class ReplicaRules {
                             address,
                             new Finding.Text(
                                     Message.verbatim(address),
-                                    Message.of("watch.replica-lagging.problem", address, lagMillis / 1_000, Objects.requireNonNullElse(replica.lagBytes(), 0L)),
+                                    Message.of(
+                                            "watch.replica-lagging.problem",
+                                            address,
+                                            lagMillis / 1_000,
+                                            Objects.requireNonNullElse(replica.lagBytes(), 0L)),
                                     Message.of("watch.replica-lagging.risk"),
                                     Message.of("watch.replica-lagging.fix"))));
         } else if (replica.state().equals(NodeState.PRIMARY)
@@ -156,7 +160,8 @@ public final class ReplicaRules {
     private static Finding missingFinding(Shard shard, KnownReplica replica) {
         Finding.Text text = new Finding.Text(
                 Message.verbatim(replica.address),
-                Message.of("watch.replica-missing.problem", replica.address, Instant.ofEpochSecond(replica.until / 1_000)),
+                Message.of(
+                        "watch.replica-missing.problem", replica.address, Instant.ofEpochSecond(replica.until / 1_000)),
                 Message.of("watch.replica-missing.risk"),
                 Message.join(
                         Separator.LINE,

@@ -39,8 +39,8 @@ public final class AccessPolicy {
     public static AccessPolicy of(String listen, @Nullable String token) {
         Matcher parts = ADDRESS.matcher(listen.strip());
         if (!parts.matches() || Integer.parseInt(parts.group(2)) > Http.LAST_PORT) {
-            throw new IllegalArgumentException(
-                    "Invalid listen address '" + listen + "': expected PORT or HOST:PORT, such as 9640 or 0.0.0.0:9640");
+            throw new IllegalArgumentException("Invalid listen address '" + listen
+                    + "': expected PORT or HOST:PORT, such as 9640 or 0.0.0.0:9640");
         }
         InetAddress host = resolve(parts.group(1));
         if (token == null && !host.isLoopbackAddress()) {

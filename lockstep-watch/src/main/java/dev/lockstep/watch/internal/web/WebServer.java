@@ -113,7 +113,9 @@ public final class WebServer implements AutoCloseable {
             return HttpReply.text(405, "Method not allowed: this server is read-only. Use GET.");
         }
         if (!PROBE_PATHS.contains(path) && !access.isHostAllowed(request.getFirst("Host"))) {
-            return HttpReply.text(403, "Host not allowed: use localhost or 127.0.0.1, or start with --token-file to allow other names.");
+            return HttpReply.text(
+                    403,
+                    "Host not allowed: use localhost or 127.0.0.1, or start with --token-file to allow other names.");
         }
         if (!PROBE_PATHS.contains(path) && !access.isAuthorized(request.getFirst("Authorization"))) {
             // Omit the challenge if the web page's script sent an outdated token. The page shows its own message, and
@@ -122,11 +124,13 @@ public final class WebServer implements AutoCloseable {
                 exchange.getResponseHeaders().set("WWW-Authenticate", "Basic realm=\"Lockstep\"");
             }
             return HttpReply.text(
-                    401, "Token required: send 'Authorization: Bearer TOKEN', or use the token as the password with any username.");
+                    401,
+                    "Token required: send 'Authorization: Bearer TOKEN', or use the token as the password with any username.");
         }
         Route route = routes.get(path);
         if (route == null) {
-            return HttpReply.text(404, "Not found. Available paths: " + String.join(" ", new TreeSet<>(routes.keySet())));
+            return HttpReply.text(
+                    404, "Not found. Available paths: " + String.join(" ", new TreeSet<>(routes.keySet())));
         }
         try {
             return route.respond(parameters(exchange.getRequestURI().getRawQuery()));

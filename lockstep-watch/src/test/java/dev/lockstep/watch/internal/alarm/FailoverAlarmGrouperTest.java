@@ -72,7 +72,7 @@ class FailoverAlarmGrouperTest {
                 .isEqualTo(
                         "[error] shop: failover at slots 0-9: the new primary is new:1, replacing old:1, which stopped responding."
                                 + " The outage lasted 4.2 s. At least 77 bytes of writes were lost;"
-                        + " writes made before 1970-01-01T00:00:00Z were preserved");
+                                + " writes made before 1970-01-01T00:00:00Z were preserved");
     }
 
     @Test

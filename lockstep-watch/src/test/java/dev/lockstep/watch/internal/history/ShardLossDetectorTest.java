@@ -157,8 +157,7 @@ class ShardLossDetectorTest {
         write(500, 17_000, 210);
 
         assertThat(takeOver(500, 1_000).finding("shop").seen())
-                .isEqualTo(
-                        "primary 10.0.0.1:6379 was promoted without the latest data:"
+                .isEqualTo("primary 10.0.0.1:6379 was promoted without the latest data:"
                         + " at least 200 writes were lost, and the key count went from 500 to 500");
     }
 
