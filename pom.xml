@@ -13,7 +13,7 @@
   <packaging>pom</packaging>
 
   <name>Lockstep</name>
-  <description>Every copy of the data of a Redis or Valkey cache, in step, and proof of it while nodes die.</description>
+  <description>Keeps replicas, caches and copies of Redis and Valkey data in sync, and verifies this under failures.</description>
 
   <modules>
     <module>lockstep-bom</module>
@@ -209,6 +209,12 @@
         <groupId>org.awaitility</groupId>
         <artifactId>awaitility</artifactId>
         <version>4.3.0</version>
+      </dependency>
+      <dependency>
+        <!-- A file system with Windows' rules, for tests. -->
+        <groupId>com.google.jimfs</groupId>
+        <artifactId>jimfs</artifactId>
+        <version>1.3.2</version>
       </dependency>
       <dependency>
         <groupId>com.tngtech.archunit</groupId>
@@ -465,6 +471,8 @@
                 junit.jupiter.execution.parallel.config.strategy = fixed
                 junit.jupiter.execution.parallel.config.fixed.parallelism = ${tests.at-once}
                 junit.jupiter.execution.parallel.config.fixed.max-pool-size = ${tests.at-once}
+                junit.jupiter.extensions.autodetection.enabled = true
+                junit.jupiter.extensions.autodetection.include = dev.lockstep.local.internal.log.LinuxOnlyTests
               </configurationParameters>
             </properties>
             <systemPropertyVariables>

@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>examples</artifactId>
-  <description>What the documents show and say, compiled and tested.</description>
+  <description>The examples of the documentation, compiled and tested.</description>
 
   <properties>
     <module.name>dev.lockstep.examples</module.name>

@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>lockstep-bench</artifactId>
-  <description>Benchmarks beside what a user would take instead; not published.</description>
+  <description>Benchmarks that compare Lockstep with alternatives. Not published.</description>
 
   <properties>
     <module.name>dev.lockstep.bench</module.name>

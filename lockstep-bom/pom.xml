@@ -9,7 +9,7 @@
   <packaging>pom</packaging>
 
   <name>lockstep-bom</name>
-  <description>Versions of Lockstep's libraries that belong together; to be imported.</description>
+  <description>Bill of materials (BOM) for the Lockstep libraries.</description>
   <!-- lockstep.url, lockstep.maintainer and lockstep.email are parameters of a release. -->
   <url>${lockstep.url}</url>
 

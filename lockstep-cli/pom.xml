@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>lockstep-cli</artifactId>
-  <description>The lockstep command.</description>
+  <description>The lockstep command-line tool.</description>
 
   <properties>
     <string.concat>inline</string.concat>

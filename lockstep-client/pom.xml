@@ -10,7 +10,7 @@
 
   <artifactId>lockstep-client</artifactId>
   <name>lockstep-client</name>
-  <description>The promises: reads, writes, sessions, failover.</description>
+  <description>A Redis and Valkey client with consistent replica reads, durable writes and failover handling.</description>
 
   <properties>
     <module.name>dev.lockstep.client</module.name>

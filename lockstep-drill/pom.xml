@@ -10,7 +10,7 @@
 
   <artifactId>lockstep-drill</artifactId>
   <name>lockstep-drill</name>
-  <description>Faults, workload, history, checkers and report; plain Lettuce as control.</description>
+  <description>Fault-injection tests that check consistency on real servers, with plain Lettuce as a baseline.</description>
 
   <properties>
     <module.name>dev.lockstep.drill</module.name>

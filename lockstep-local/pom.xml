@@ -10,7 +10,7 @@
 
   <artifactId>lockstep-local</artifactId>
   <name>lockstep-local</name>
-  <description>Real redis-server processes as standalone or Sentinel deployments, with faults; a JUnit extension.</description>
+  <description>Local Redis servers for tests (standalone, Sentinel or cluster), with fault injection and a JUnit extension.</description>
 
   <properties>
     <module.name>dev.lockstep.local</module.name>

@@ -10,7 +10,7 @@
 
   <artifactId>lockstep-nearcache</artifactId>
   <name>lockstep-nearcache</name>
-  <description>A copy inside the JVM, bounded, and never older than promised.</description>
+  <description>An in-process cache of Redis data, with bounded staleness.</description>
 
   <properties>
     <module.name>dev.lockstep.nearcache</module.name>

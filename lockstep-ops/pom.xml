@@ -9,7 +9,7 @@
   </parent>
 
   <artifactId>lockstep-ops</artifactId>
-  <description>The lockstep command without Redis and PostgreSQL inside: as a jar, a .tar.gz and a .deb.</description>
+  <description>The lockstep command-line tool as a jar, .tar.gz and .deb, without bundled Redis and PostgreSQL.</description>
 
   <properties>
     <module.name>dev.lockstep.ops</module.name>

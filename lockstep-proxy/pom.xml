@@ -10,7 +10,7 @@
 
   <artifactId>lockstep-proxy</artifactId>
   <name>lockstep-proxy</name>
-  <description>One address for the primary of a Sentinel group, for clients in any language.</description>
+  <description>A proxy that routes clients in any language to the current primary of a Sentinel deployment.</description>
 
   <properties>
     <module.name>dev.lockstep.proxy</module.name>

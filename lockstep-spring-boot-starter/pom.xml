@@ -10,7 +10,7 @@
 
   <artifactId>lockstep-spring-boot-starter</artifactId>
   <name>lockstep-spring-boot-starter</name>
-  <description>All of Spring Data Redis over Lockstep, by one dependency.</description>
+  <description>Spring Boot starter that runs Spring Data Redis on the Lockstep client.</description>
 
   <properties>
     <module.name>dev.lockstep.spring</module.name>

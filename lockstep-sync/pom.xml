@@ -10,7 +10,7 @@
 
   <artifactId>lockstep-sync</artifactId>
   <name>lockstep-sync</name>
-  <description>One deployment kept equal to another through crashes, failovers and different sharding; and verified.</description>
+  <description>Replication, verification, backup and restore of Redis and Valkey deployments, across failovers and shard layouts.</description>
 
   <properties>
     <string.concat>inline</string.concat>
@@ -42,6 +42,12 @@
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-local</artifactId>
+      <scope>test</scope>
+    </dependency>
+
+    <dependency>
+      <groupId>com.google.jimfs</groupId>
+      <artifactId>jimfs</artifactId>
       <scope>test</scope>
     </dependency>
 

@@ -10,7 +10,7 @@
 
   <artifactId>lockstep-topology</artifactId>
   <name>lockstep-topology</name>
-  <description>Shards, primaries, replicas, histories and offsets: observed, verified, published.</description>
+  <description>Discovers and tracks the shards, primaries, replicas and replication offsets of a deployment.</description>
 
   <properties>
     <string.concat>inline</string.concat>

@@ -10,7 +10,7 @@
   </parent>
 
   <artifactId>examples-spring-boot</artifactId>
-  <description>A small shop with Spring Boot, and a page on which one kills its Redis.</description>
+  <description>A sample Spring Boot shop, with a page for injecting Redis failures.</description>
 
   <properties>
     <module.name>com.example.shop</module.name>

@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # Finds Java and starts the command. The launchers of the checkout and of the packages both read this file.
+# It must run with Bash 3.2 and BSD tools, as on macOS.
 
 say() { printf 'lockstep: %s\n' "$*" >&2; }
 
@@ -11,14 +12,14 @@ release_of() {
     version=$(sed -n 's/^JAVA_VERSION="\([0-9.]*\).*/\1/p' "$1/release")
   fi
   if [ -z "$version" ]; then
-    version=$("$1/bin/java" -version 2>&1 | sed -n '1s/.*"\([0-9.]*\).*/\1/p')
+    version=$("$1/bin/java" -version 2>&1 | sed -n 's/.* version "\([0-9.]*\).*/\1/p') || true
   fi
   version=${version#1.} # Java 8 calls itself 1.8
   printf '%s' "${version%%.*}"
 }
 
 home_on_path() {
-  local java link
+  local java link home reported=
   java=$(command -v java) || return 0
   while [ -L "$java" ]; do
     link=$(readlink "$java")
@@ -27,7 +28,12 @@ home_on_path() {
       *) java=$(dirname "$java")/$link ;;
     esac
   done
-  (cd "$(dirname "$java")/.." && pwd -P)
+  home=$(cd "$(dirname "$java")/.." && pwd -P)
+  # macOS' /usr/bin/java and the shims of version managers are not inside the JDK that they start.
+  if [ ! -r "$home/release" ]; then
+    reported=$("$java" -XshowSettings:properties -version 2>&1 | sed -n 's/^ *java\.home = //p') || true
+  fi
+  printf '%s' "${reported:-$home}"
 }
 
 find_java() {
@@ -42,8 +48,8 @@ find_java() {
       seen="$seen $home has ${release:+Java }${release:-no Java}."
     fi
   done
-  say "Java 17 or newer is needed.${seen:- JAVA_HOME is not set and there is no java on the PATH.}" \
-    "Install it, or set JAVA_HOME to it."
+  say "Java 17 or newer is required.${seen:- JAVA_HOME is not set, and java is not on the PATH.}" \
+    "Install Java, or set JAVA_HOME to its directory."
   exit 1
 }
 

@@ -291,9 +291,9 @@ class ArchitectureTest {
         List<String> words = quoted(STARTER_LAYERS);
         List<String> layers = words.subList(1, words.size());
         for (Path file : Repository.mainSources()) {
-            if (file.toString().contains("/dev/lockstep/spring/")) {
+            if (Repository.name(file).contains("/dev/lockstep/spring/")) {
                 String source = Repository.read(file);
-                int layer = file.toString().contains("/internal/")
+                int layer = Repository.name(file).contains("/internal/")
                         ? layers.indexOf(file.getParent().getFileName().toString())
                         : 0;
                 // What the layers share, directly in the internal package, uses none of them.

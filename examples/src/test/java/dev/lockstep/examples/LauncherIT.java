@@ -148,7 +148,7 @@ class LauncherIT {
         assertThat(launcher.waitFor()).isEqualTo(1);
         assertThat(read("first.out")).isEmpty();
         assertThat(read("first.err"))
-                .contains("[ERROR]", "pom.xml", "The build failed")
+                .contains("[ERROR]", "pom.xml", "Build failed")
                 .doesNotContain("\033");
         assertThat(read("lockstep-cli/target/build.log")).contains("[INFO]").doesNotContain("\033");
     }

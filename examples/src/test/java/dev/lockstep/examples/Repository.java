@@ -1,5 +1,6 @@
 package dev.lockstep.examples;
 
+import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -36,7 +37,7 @@ final class Repository {
     /** Every Java file of the main code. */
     static List<Path> mainSources() {
         return files(".java").stream()
-                .filter(file -> file.toString().contains("/src/main/"))
+                .filter(file -> name(file).contains("/src/main/"))
                 .toList();
     }
 
@@ -57,7 +58,7 @@ final class Repository {
     }
 
     static String name(Path file) {
-        return ROOT.relativize(file).toString();
+        return ROOT.relativize(file).toString().replace(File.separatorChar, '/');
     }
 
     private static List<Path> files(String ending) {

@@ -18,6 +18,8 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import picocli.CommandLine;
 import picocli.CommandLine.Model.ArgSpec;
@@ -93,6 +95,7 @@ class ReleasedCommandsTest {
     /** In {@code commands.txt} lines are added, never changed. There nobody listens at PORT, and DIR has a password file. */
     @Tag("long")
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "Requires Linux or macOS: POSIX file modes")
     void everyCommandLineEndsAsItDid() throws IOException {
         Path secret = Files.writeString(temp.resolve("secret"), "s3cret\n");
         Files.setPosixFilePermissions(secret, PosixFilePermissions.fromString("rw-------"));

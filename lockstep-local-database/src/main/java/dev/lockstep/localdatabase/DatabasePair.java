@@ -67,8 +67,8 @@ public final class DatabasePair implements AutoCloseable {
      */
     public static DatabasePair behindPgpool(Path program, String... settings) {
         if (!Files.isRegularFile(program) || !Files.isExecutable(program)) {
-            throw new IllegalArgumentException(program + " is no program, expected Pgpool-II."
-                    + " Run `.ci/servers DIR pgpool-4`, and give the path that it prints.");
+            throw new IllegalArgumentException(program + " is not an executable file; expected Pgpool-II."
+                    + " Run `.ci/servers DIR pgpool-4`, and pass the path that it prints.");
         }
         return postgresql().initOrClose(pair -> pair.startPgpool(program, List.of(settings)));
     }

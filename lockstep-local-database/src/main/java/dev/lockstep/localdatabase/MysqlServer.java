@@ -39,15 +39,15 @@ final class MysqlServer extends LocalDatabase {
 
     static MysqlServer forBinary(Path program, List<String> options) {
         if (!Files.isExecutable(program) || !Files.isDirectory(program.resolveSibling("root"))) {
-            throw new IllegalArgumentException(program + " is no server that .ci/servers has unpacked."
-                    + " Run `.ci/servers DIR mariadb-10.11`, and give the path that it prints.");
+            throw new IllegalArgumentException(program + " is not a server unpacked by .ci/servers."
+                    + " Run `.ci/servers DIR mariadb-10.11`, and pass the path that it prints.");
         }
         boolean mariaDb = program.toFile().getName().startsWith("mariadb");
         try {
             DriverManager.getDriver(mariaDb ? "jdbc:mariadb://127.0.0.1/" : "jdbc:mysql://127.0.0.1/");
         } catch (SQLException e) {
             throw new IllegalArgumentException(
-                    "No JDBC driver for " + program + ". Add the jar of "
+                    "No JDBC driver for " + program + ". Add the dependency "
                             + (mariaDb ? "org.mariadb.jdbc:mariadb-java-client." : "com.mysql:mysql-connector-j."),
                     e);
         }
@@ -237,7 +237,8 @@ final class MysqlServer extends LocalDatabase {
         String waitSql =
                 toDialect("select master_pos_wait('%s', %s, 60) >= 0").formatted(position.get(0), position.get(1));
         if (!run(waitSql).get(0).get(0).equals("1")) {
-            throw workspace.failure("The replica has stopped, or has not reached " + position + " in 60 s", null);
+            throw workspace.failure(
+                    "The replica stopped, or did not reach binlog position " + position + " within 60 s", null);
         }
     }
 

@@ -76,7 +76,8 @@ final class PostgresServer extends LocalDatabase {
                 return archive;
             }
         }
-        throw new IllegalStateException("Missing embedded postgres binaries");
+        throw new IllegalStateException(
+                "No PostgreSQL is bundled for this platform: " + name + ".txz is not on the class path");
     }
 
     private List<String> command(String program, String... arguments) {
@@ -131,7 +132,7 @@ final class PostgresServer extends LocalDatabase {
         // Only a copy of the same data folder can be followed, and such copies share their binaries.
         if (!(primary instanceof PostgresServer other && other.binariesFolder.equals(binariesFolder))) {
             throw new IllegalArgumentException(
-                    "PostgreSQL can follow only a copy of itself. Use DatabasePair.postgresql().");
+                    "A PostgreSQL standby must be cloned from its primary. Use DatabasePair.postgresql().");
         }
         restartAsStandby("primary_conninfo = 'host=127.0.0.1 user=postgres port=" + primary.port() + "'\n");
     }

@@ -77,7 +77,8 @@ final class ServerWorkspace implements AutoCloseable {
             portReservation.bind(loopback(0));
             portReservation.setReuseAddress(true);
         } catch (IOException e) {
-            throw new UncheckedIOException("No folder, port or shell for a database; it needs Linux here", e);
+            throw new UncheckedIOException(
+                    "Cannot create the directory, port or cleanup process of a local database (requires Linux)", e);
         }
     }
 
@@ -125,27 +126,27 @@ final class ServerWorkspace implements AutoCloseable {
         try (OutputStream pipe = process.getOutputStream()) {
             input.transferTo(pipe);
         } catch (IOException e) {
-            throw failure(command + " did not take its input", e);
+            throw failure(command + " did not read its input", e);
         }
-        await("the end of " + command, () -> !process.isAlive());
+        await(command + " to exit", () -> !process.isAlive());
         if (process.exitValue() != 0) {
-            throw failure(command + " ended with " + process.exitValue() + ", expected 0", null);
+            throw failure(command + " exited with code " + process.exitValue(), null);
         }
     }
 
     void terminate(Process server, String signal) {
         if (server.isAlive()) {
             run(List.of("sh", "-c", "kill -s " + signal + " " + server.pid()));
-            await("the end of the server", () -> !server.isAlive());
+            await("the server to exit", () -> !server.isAlive());
         }
     }
 
     /** Starts a server, and returns when it answers at this address. */
     Process startServer(List<String> command, String url) {
         Process server = start(command);
-        await("an answer at " + url, () -> {
+        await("a response from " + url, () -> {
             if (!server.isAlive()) {
-                throw failure(command + " ended with " + server.exitValue() + " before it answered", null);
+                throw failure(command + " exited with code " + server.exitValue() + " during startup", null);
             }
             return !Sql.rows(url, "select 1").isEmpty();
         });
@@ -173,7 +174,7 @@ final class ServerWorkspace implements AutoCloseable {
                 throw new IllegalStateException("Interrupted while waiting for " + description, e);
             }
         }
-        throw failure("Waited " + TIMEOUT.toSeconds() + " s for " + description, lastFailure);
+        throw failure("Timed out after " + TIMEOUT.toSeconds() + " s waiting for " + description, lastFailure);
     }
 
     IllegalStateException failure(String description, @Nullable Exception cause) {
@@ -184,7 +185,7 @@ final class ServerWorkspace implements AutoCloseable {
             log = e.toString();
         }
         return new IllegalStateException(
-                description + ". The server's log ends with:\n"
+                description + ". Last lines of the server log:\n"
                         + log.substring(Math.max(0, log.length() - LOG_TAIL_CHARS)),
                 cause);
     }

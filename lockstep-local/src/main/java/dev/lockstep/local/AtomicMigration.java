@@ -36,7 +36,7 @@ public final class AtomicMigration {
         ServerBinary binary = from.binary();
         if (!binary.supportsAtomicMigration()) {
             throw new IllegalStateException(
-                    "Atomic slot migration needs Valkey 9 or Redis 8.4; the servers are " + binary.version());
+                    "Atomic slot migration requires Valkey 9 or Redis 8.4, but the servers run " + binary.version());
         }
         this.cluster = cluster;
         this.from = from;
@@ -48,7 +48,7 @@ public final class AtomicMigration {
     /** Starts the migration, which then completes by itself. The source's {@code rdb-key-save-delay} slows its snapshot down. */
     public AtomicMigration start() {
         if (!Deadline.after(GOSSIP_TIMEOUT).await(() -> isOwnedBy(from))) {
-            throw failure("cannot begin, since some node does not assign them to the source");
+            throw failure("cannot start: not all nodes list the source as the owner of these slots");
         }
         List<String> command = new ArrayList<>(
                 isValkey
@@ -147,7 +147,7 @@ public final class AtomicMigration {
     private void awaitProgress(String step, BooleanSupplier done) {
         await(step, () -> {
             if (!isRunning() && !to.equals(cluster.owners(cluster.views()).get(slots.nextSetBit(0)))) {
-                throw failure("has failed");
+                throw failure("failed");
             }
             return done.getAsBoolean();
         });
@@ -166,6 +166,6 @@ public final class AtomicMigration {
 
     @Override
     public String toString() {
-        return slots.cardinality() + " slots from " + from + " to " + to;
+        return slots.cardinality() + (slots.cardinality() == 1 ? " slot" : " slots") + " from " + from + " to " + to;
     }
 }

@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.SocketChannel;
 import java.util.ArrayDeque;
+import java.util.function.Consumer;
 
 /** Copies the bytes of one direction of a proxied connection without blocking, and can delay them or hold them back. Used by one thread. */
 final class BytePump {
@@ -15,6 +16,7 @@ final class BytePump {
 
     private final SocketChannel source;
     private final SocketChannel sink;
+    private final Consumer<ByteBuffer> observer;
     private final ArrayDeque<Chunk> chunks = new ArrayDeque<>();
     private int bufferedBytes;
     private boolean sinkIsFull;
@@ -22,7 +24,9 @@ final class BytePump {
     private long eofDueNanos;
     private boolean finished;
 
-    BytePump(SocketChannel source, SocketChannel sink) {
+    /** @param observer sees all bytes before they are forwarded, and must not consume them */
+    BytePump(SocketChannel source, SocketChannel sink, Consumer<ByteBuffer> observer) {
+        this.observer = observer;
         this.source = source;
         this.sink = sink;
     }
@@ -48,6 +52,7 @@ final class BytePump {
                 sourceEnded = true;
                 eofDueNanos = System.nanoTime() + delayNanos;
             } else if (read > 0) {
+                observer.accept(buffer);
                 if (delayNanos == 0 && chunks.isEmpty()) {
                     sink.write(buffer);
                 }

@@ -51,7 +51,7 @@ final class Cluster {
             meet(node, nodes.get(0));
         }
         for (LocalServer node : nodes) {
-            await(deadline, node + " does not know all other nodes", node, () -> seesAllNodesHealthy(view(node)));
+            await(deadline, node + " to discover all other nodes", node, () -> seesAllNodesHealthy(view(node)));
         }
     }
 
@@ -72,7 +72,7 @@ final class Cluster {
         for (LocalServer other : others) {
             await(
                     deadline,
-                    other + " and " + node + " do not know each other",
+                    other + " and " + node + " to discover each other",
                     node,
                     () -> viewContains(other, n -> isHealthyEntryOf(n, node))
                             && viewContains(node, n -> isHealthyEntryOf(n, other)));
@@ -88,7 +88,7 @@ final class Cluster {
                 nodes.stream().filter(n -> !n.equals(node) && n.isAlive()).toList();
         await(
                 deadline,
-                node + " does not call the cluster served",
+                node + " to report cluster_state:ok",
                 node,
                 () -> isServing(node) || others.stream().noneMatch(Cluster::isServing));
     }
@@ -108,7 +108,7 @@ final class Cluster {
         for (LocalServer node : views().keySet()) {
             await(
                     deadline,
-                    node + " does not see " + replica + " follow " + primary,
+                    node + " to list " + replica + " as a replica of " + primary,
                     node,
                     () -> viewContains(node, n -> n.id().equals(id(replica)) && n.follows(id(primary))));
         }
@@ -119,7 +119,7 @@ final class Cluster {
         for (LocalServer node : nodes) {
             await(
                     deadline,
-                    node + " does not call the cluster whole",
+                    node + " to report all slots and nodes as healthy",
                     node,
                     () -> isServing(node)
                             && ("" + SLOTS).equals(info(node).get("cluster_slots_ok"))
@@ -132,7 +132,7 @@ final class Cluster {
         String id = id(removed);
         for (LocalServer node : nodes) {
             if (node.isAlive()) {
-                await(deadline, node + " does not forget " + removed, node, () -> tryForget(node, id));
+                await(deadline, node + " to forget " + removed, node, () -> tryForget(node, id));
             }
         }
     }
@@ -296,10 +296,10 @@ final class Cluster {
         }
     }
 
-    private static void await(Deadline deadline, String timeoutMessage, LocalServer node, BooleanSupplier done) {
+    private static void await(Deadline deadline, String awaited, LocalServer node, BooleanSupplier done) {
         if (!deadline.await(done)) {
-            throw new LocalRedisException(timeoutMessage + " within " + deadline.timeout() + ". It says:\n" + view(node)
-                    + "\nThe last lines of its log:\n" + node.logTail(20));
+            throw new LocalRedisException("Timed out after " + deadline + " waiting for " + awaited
+                    + ". Its CLUSTER NODES:\n" + view(node) + "\nLast lines of its log:\n" + node.logTail(20));
         }
     }
 }

@@ -36,7 +36,7 @@ record ClusterNode(
         // id address flags primary ping-sent pong-received epoch link-state slot...
         String[] fields = line.split(" ", -1);
         if (fields.length < FIRST_SLOT_FIELD) {
-            throw new LocalRedisException("Expected a line of CLUSTER NODES with 8 or more words, got: " + line);
+            throw new LocalRedisException("Unexpected line in CLUSTER NODES (fewer than 8 fields): " + line);
         }
         // host:port@busport[,hostname[,name=value…]]
         String address = fields[1].split(",", 2)[0].split("@", 2)[0];

@@ -23,8 +23,14 @@ final class Deadline {
         return System.nanoTime() - endNanos >= 0;
     }
 
-    Duration timeout() {
-        return timeout;
+    /** The timeout, for messages. */
+    @Override
+    public String toString() {
+        return format(timeout);
+    }
+
+    static String format(Duration time) {
+        return time.toMillis() % 1000 == 0 ? time.toSeconds() + " s" : time.toMillis() + " ms";
     }
 
     /** Polls until the condition holds; false when the time is over first. */

@@ -86,10 +86,9 @@ final class EmbeddedBinary {
                         e instanceof FileSystemException ? " (" + e.getClass().getSimpleName() + ")" : "");
             }
         }
-        throw new LocalRedisException(
-                "The redis-server that comes along can be run from none of these folders:" + failures
-                        + "\nLet the environment variable XDG_CACHE_HOME name a folder of yours from which programs may be run, or"
-                        + " name an installed redis-server or valkey-server with serverBin (--server-bin).");
+        throw new LocalRedisException("Cannot run the bundled redis-server from any of these directories:" + failures
+                + "\nSet XDG_CACHE_HOME to a private directory that allows execution, or"
+                + " specify an installed redis-server or valkey-server with serverBin (--server-bin).");
     }
 
     private static byte @Nullable [] readResource() {
@@ -110,7 +109,7 @@ final class EmbeddedBinary {
             Files.write(tempFile, content);
             Files.setPosixFilePermissions(tempFile, PosixFilePermissions.fromString("rwx------"));
             if (!Files.isExecutable(tempFile)) {
-                throw new IOException("no program may be run from there; it is mounted noexec");
+                throw new IOException("the file system is mounted noexec");
             }
             return Files.move(tempFile, file, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         } finally {
@@ -133,7 +132,7 @@ final class EmbeddedBinary {
             if (!Files.getOwner(probeFile).equals(Files.getOwner(folder))
                     || permissions.contains(PosixFilePermission.GROUP_WRITE)
                     || permissions.contains(PosixFilePermission.OTHERS_WRITE)) {
-                throw new IOException("others may write there");
+                throw new IOException("the directory is writable by other users");
             }
         } finally {
             Files.delete(probeFile);

@@ -6,7 +6,7 @@ import java.time.Duration;
  * One open TCP connection of a {@link Link} (a proxied network link in a test), for faults that affect only this connection. Thread-safe.
  */
 public final class LinkConnection {
-    private final Link link;
+    private volatile Link link;
     private final int callerPort;
     private final NodeProxy proxy;
     private final LinkFaults faults = new LinkFaults();
@@ -70,6 +70,12 @@ public final class LinkConnection {
 
     long delayNanos() {
         return Math.max(faults.delayNanos(), link.faults().delayNanos());
+    }
+
+    void moveTo(Link other) {
+        link.onClosed(this);
+        link = other;
+        other.onOpened(this);
     }
 
     Link link() {

@@ -18,7 +18,7 @@ final class LinkFaults {
 
     void delay(Duration delay) {
         if (delay.isNegative()) {
-            throw new IllegalArgumentException("A delay is not negative; got " + delay);
+            throw new IllegalArgumentException("The delay must not be negative, but was " + delay);
         }
         delayNanos = delay.toNanos();
     }

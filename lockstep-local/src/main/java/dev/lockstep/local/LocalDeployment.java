@@ -68,11 +68,11 @@ public final class LocalDeployment implements AutoCloseable {
         }
         try (Stream<Path> entries = Files.list(folder)) {
             if (entries.findAny().isPresent()) {
-                throw new LocalRedisException("The folder " + folder
-                        + " is not empty. Name a new or empty one: data of an earlier run is never taken over.");
+                throw new LocalRedisException("Directory " + folder
+                        + " is not empty. Use a new or empty one: data of an earlier run is never reused.");
             }
         } catch (IOException e) {
-            throw new LocalRedisException("Cannot use " + folder + " as folder of the deployment", e);
+            throw new LocalRedisException("Cannot use " + folder + " as the deployment directory", e);
         }
     }
 
@@ -148,8 +148,8 @@ public final class LocalDeployment implements AutoCloseable {
             if (!deadline.await(() -> isOnline(primary, replica)
                     && "up".equals(replica.info("replication").get("master_link_status"))
                     && "0".equals(replica.info("persistence").get("aof_rewrite_in_progress")))) {
-                throw new LocalRedisException(replica + " is not in sync with " + primary + " within "
-                        + deadline.timeout() + ". The last lines of its log:\n" + replica.logTail(20));
+                throw new LocalRedisException("Timed out after " + deadline + " waiting for " + replica
+                        + " to sync with " + primary + ". Last lines of its log:\n" + replica.logTail(20));
             }
         }
     }
@@ -224,7 +224,7 @@ public final class LocalDeployment implements AutoCloseable {
         Certificates certificates = serverFactory.certificates();
         if (certificates == null) {
             throw new IllegalStateException(
-                    "No certificates without TLS: start the deployment with LocalRedis.tls(true)");
+                    "TLS is disabled, so there is no CA file. Start the deployment with LocalRedis.tls(true)");
         }
         return certificates.caFile();
     }
@@ -253,7 +253,7 @@ public final class LocalDeployment implements AutoCloseable {
         return servers().stream()
                 .filter(s -> s.name().equals(name))
                 .findFirst()
-                .orElseThrow(() -> new IllegalArgumentException("No server '" + name + "' in " + servers()));
+                .orElseThrow(() -> new IllegalArgumentException("No server named '" + name + "' in " + servers()));
     }
 
     /**
@@ -282,7 +282,7 @@ public final class LocalDeployment implements AutoCloseable {
         }
         return primaries.keySet().stream()
                 .findFirst()
-                .orElseThrow(() -> new LocalRedisException("No living node of " + dataNodes + " is primary now"));
+                .orElseThrow(() -> new LocalRedisException("No running primary among " + dataNodes));
     }
 
     /**
@@ -306,8 +306,8 @@ public final class LocalDeployment implements AutoCloseable {
         }
         LocalServer owner = cluster.owners(cluster.views()).get(slot);
         if (owner == null || !owner.isAlive()) {
-            throw new LocalRedisException("Slot " + slot + " has no living owner now"
-                    + (owner == null ? "" : "; it was " + owner + ", which is dead"));
+            throw new LocalRedisException("Slot " + slot + " is not served by a running node"
+                    + (owner == null ? "" : "; its owner " + owner + " is down"));
         }
         return owner;
     }
@@ -343,8 +343,8 @@ public final class LocalDeployment implements AutoCloseable {
             long flushOffset = offset(primary, "master_repl_offset");
             for (LocalServer replica : replicas(primary)) {
                 if (!deadline.await(() -> offset(replica, "slave_repl_offset") >= flushOffset)) {
-                    throw new LocalRedisException(
-                            replica + " has not flushed what " + primary + " has, within " + deadline.timeout());
+                    throw new LocalRedisException("Timed out after " + deadline + " waiting for " + replica
+                            + " to apply the flush of " + primary);
                 }
             }
         }
@@ -408,7 +408,7 @@ public final class LocalDeployment implements AutoCloseable {
 
     private void requireCluster() {
         if (!settings.isCluster()) {
-            throw new IllegalStateException("This is not a cluster: start the deployment with LocalRedis.cluster()");
+            throw new IllegalStateException("The deployment is not a cluster. Start it with LocalRedis.cluster()");
         }
     }
 
@@ -457,7 +457,7 @@ public final class LocalDeployment implements AutoCloseable {
         dataNodes.remove(replica);
         if (!deadline.await(
                 () -> primary.info("replication").values().stream().noneMatch(v -> v.contains(replicaPortField)))) {
-            throw new LocalRedisException(primary + " still counts the dead " + replica);
+            throw new LocalRedisException(primary + " still lists the killed replica " + replica);
         }
         if (!sentinels.isEmpty()) {
             sentinelGroup.resetAll((int) onlineReplicas(primary), deadline);
@@ -477,13 +477,15 @@ public final class LocalDeployment implements AutoCloseable {
     /**
      * The link between two servers, whichever of them opened its connections.
      *
-     * @throws IllegalStateException when the deployment was not started with {@link LocalRedis#links}
+     * @throws IllegalStateException without {@link LocalRedis#links} or, for two data nodes, {@link LocalRedis#replicationLinks}
      */
     public Link link(LocalServer one, LocalServer other) {
         if (one.equals(other)) {
-            throw new IllegalArgumentException("There is no link from " + one + " to itself");
+            throw new IllegalArgumentException("A link requires two different servers, but both are " + one);
         }
-        return serverFactory.network().link(one.name(), other.name());
+        return serverFactory
+                .network(!sentinels().contains(one) && !sentinels().contains(other))
+                .link(one.name(), other.name());
     }
 
     /**
@@ -504,7 +506,7 @@ public final class LocalDeployment implements AutoCloseable {
      * @throws IllegalStateException when the deployment was not started with {@link LocalRedis#links}
      */
     public Link clientLink(LocalServer server) {
-        return serverFactory.network().link(Network.APPLICATION, server.name());
+        return serverFactory.network(false).link(Network.APPLICATION, server.name());
     }
 
     /**
@@ -535,7 +537,7 @@ public final class LocalDeployment implements AutoCloseable {
                         .map(line -> server.spec().confFile().getFileName() + ": " + line));
         Stream<String> fromCommands = sentinels.stream()
                 .flatMap(s -> s.spec().startupCommands().stream())
-                .map(command -> "sentinel, by command: " + String.join(" ", command));
+                .map(command -> "sentinel, set at runtime: " + String.join(" ", command));
         return Stream.concat(fromFiles, fromCommands).distinct().toList();
     }
 

@@ -51,7 +51,7 @@ public final class LocalEndpoint implements AutoCloseable {
             this.proxy = new NodeProxy("endpoint-" + lease.port(), lease.port(), this::accept);
         } catch (IOException e) {
             lease.close();
-            throw new LocalRedisException("Cannot make an endpoint for " + servers, e);
+            throw new LocalRedisException("Cannot create an endpoint for " + servers, e);
         }
     }
 
@@ -109,8 +109,8 @@ public final class LocalEndpoint implements AutoCloseable {
                     "An endpoint needs at least one server, such as primary() of a deployment");
         }
         if (rules.parsesCommands() && chosen.stream().anyMatch(LocalEndpoint::hasTls)) {
-            throw new IllegalArgumentException("This endpoint reads the commands, but " + chosen
-                    + " speak TLS. Start the servers without TLS, or use a plain endpoint.");
+            throw new IllegalArgumentException("This endpoint parses commands, so it cannot forward TLS to " + chosen
+                    + ". Start the servers without TLS, or use a plain endpoint.");
         }
         return List.copyOf(chosen);
     }
@@ -126,7 +126,12 @@ public final class LocalEndpoint implements AutoCloseable {
         accepted.incrementAndGet();
         return rules.parsesCommands()
                 ? new EndpointRelay(client, owningProxy, rules, this::nextServer)
-                : Relay.open(client, nextServer().port(), link, owningProxy);
+                : Relay.open(
+                        client,
+                        nextServer().port(),
+                        new LinkConnection(link, client.socket().getPort(), owningProxy),
+                        bytes -> {},
+                        owningProxy);
     }
 
     private LocalServer nextServer() {
@@ -202,8 +207,8 @@ public final class LocalEndpoint implements AutoCloseable {
             }
         });
         if (!replaced) {
-            throw new LocalRedisException("No node has replaced " + servers + " as primary within " + deadline.timeout()
-                    + ". Without Sentinels, promote one with command(\"REPLICAOF\", \"NO\", \"ONE\").");
+            throw new LocalRedisException("Timed out after " + deadline + " waiting for a new primary to replace "
+                    + servers + ". Without Sentinels, promote one with command(\"REPLICAOF\", \"NO\", \"ONE\").");
         }
         moveTo(newPrimary);
         return newPrimary.get(0);
@@ -266,7 +271,7 @@ public final class LocalEndpoint implements AutoCloseable {
             for (String command : commands) {
                 if (!command.matches("[\\w.-]{1,64}( [\\w.-]{1,64})?")) {
                     throw new IllegalArgumentException(
-                            "Expected a command such as 'WAIT' or 'CLIENT ID'; got '" + command + "'");
+                            "Invalid command '" + command + "': expected a name such as 'WAIT' or 'CLIENT ID'");
                 }
             }
             return Stream.of(commands)

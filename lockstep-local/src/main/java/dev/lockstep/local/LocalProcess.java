@@ -37,7 +37,7 @@ public final class LocalProcess implements AutoCloseable {
             return new LocalProcess(reaper, ServerProcess.withPipes(reaper, command.apply(folder)));
         } catch (IOException e) {
             reaper.close();
-            throw new LocalRedisException("Cannot make the folder " + folder, e);
+            throw new LocalRedisException("Cannot create directory " + folder, e);
         } catch (RuntimeException e) {
             reaper.close();
             throw e;

@@ -83,6 +83,7 @@ public final class LocalRedis {
     boolean fullCoverage = true;
     boolean quickDemotion;
     boolean links;
+    boolean replicationLinks;
     boolean tls;
     List<String> config = new ArrayList<>();
 
@@ -116,7 +117,7 @@ public final class LocalRedis {
     /** How many shards the cluster has, each with a primary of its own; with 1 or 2 shards, no replica can be elected. */
     public LocalRedis shards(int count) {
         if (!isCluster()) {
-            throw new IllegalArgumentException("Only a cluster has shards: begin the plan with LocalRedis.cluster()");
+            throw new IllegalArgumentException("shards(…) requires LocalRedis.cluster()");
         }
         shards = requireInRange(1, 100, count, "shards");
         return this;
@@ -168,7 +169,7 @@ public final class LocalRedis {
      */
     public LocalRedis sentinelsOf(LocalDeployment other) {
         if (other.sentinels().isEmpty()) {
-            throw new IllegalArgumentException(other + " has no sentinels: start it with LocalRedis.sentinel()");
+            throw new IllegalArgumentException(other + " has no Sentinels. Start it with LocalRedis.sentinel()");
         }
         sentinelOwner = other;
         return this;
@@ -178,7 +179,7 @@ public final class LocalRedis {
     public LocalRedis primaryName(String name) {
         if (!name.matches("[A-Za-z0-9._-]+")) {
             throw new IllegalArgumentException(
-                    "A master name has only letters, digits, '.', '_' and '-'; got '" + name + "'");
+                    "The primary name may contain only letters, digits, '.', '_' and '-', but was '" + name + "'");
         }
         primaryName = name;
         return this;
@@ -260,7 +261,7 @@ public final class LocalRedis {
      */
     public LocalRedis nodeTimeout(Duration time) {
         if (time.toMillis() < 1) {
-            throw new IllegalArgumentException("The node timeout is at least 1 ms; got " + time);
+            throw new IllegalArgumentException("The node timeout must be at least 1 ms, but was " + time);
         }
         nodeTimeout = time;
         return this;
@@ -290,6 +291,15 @@ public final class LocalRedis {
         return this;
     }
 
+    /**
+     * Like {@link #links}, but only the replication between two data nodes can be cut or delayed. Needs no address but 127.0.0.1, and so
+     * also works on macOS. Cannot be combined with TLS. Off by default, and without effect beside {@code links(true)}.
+     */
+    public LocalRedis replicationLinks(boolean on) {
+        replicationLinks = on;
+        return this;
+    }
+
     /** How long {@link #start} may take; 60 s if not set. */
     public LocalRedis startWithin(Duration time) {
         startTimeout = time;
@@ -305,8 +315,8 @@ public final class LocalRedis {
             throw new IllegalArgumentException("Expected one line of redis.conf, got '" + name + " " + value + "'");
         }
         if (RESERVED_DIRECTIVES.contains(name)) {
-            throw new IllegalArgumentException("'" + name + "' is set by the deployment itself; see LocalRedis for what"
-                    + " can be chosen (password, port, dir, replicas)");
+            throw new IllegalArgumentException("'" + name + "' is managed by the deployment and cannot be overridden."
+                    + " Use the methods of LocalRedis instead (password, port, dir, replicas)");
         }
         config.add(name + " " + value);
         return this;
@@ -337,12 +347,12 @@ public final class LocalRedis {
     private void copySentinelSettings(LocalDeployment other) {
         LocalRedis ownerSettings = other.settings();
         if (tls != ownerSettings.tls) {
-            throw new IllegalArgumentException("Sentinels speak TLS with all servers or with none; tls("
-                    + ownerSettings.tls + ") is what " + other + " was started with");
+            throw new IllegalArgumentException("Deployments that share Sentinels must have the same TLS setting, but "
+                    + other + " was started with tls(" + ownerSettings.tls + ")");
         }
-        if (links || port != 0) {
+        if (links || replicationLinks || port != 0) {
             throw new IllegalArgumentException(
-                    "links(true) and port(…) need sentinels of this deployment's own, without sentinelsOf(…)");
+                    "sentinelsOf(…) cannot be combined with links(true), replicationLinks(true) or port(…)");
         }
         sentinels = other.sentinels().size();
         sentinelPassword = ownerSettings.sentinelPassword;
@@ -352,19 +362,24 @@ public final class LocalRedis {
     private LocalDeployment validateAndStart() {
         if (sentinels > 0 && (quorum < 1 || quorum > sentinels)) {
             throw new IllegalArgumentException(
-                    "The quorum must be between 1 and the " + sentinels + " sentinels; got " + quorum);
+                    "The quorum must be between 1 and the number of Sentinels (" + sentinels + "), but was " + quorum);
         }
         if (isCluster() && sentinels > 0) {
-            throw new IllegalArgumentException("A cluster has no sentinels: its primaries elect");
+            throw new IllegalArgumentException("A cluster cannot have Sentinels: it handles failover itself");
         }
         int lastPort = port + shards * (1 + replicas) - 1;
         if (isCluster() && port > 0 && lastPort > 65_535) {
             throw new IllegalArgumentException(
-                    "The nodes would take the ports " + port + " to " + lastPort + "; the highest port is 65535");
+                    "The nodes would need ports " + port + " to " + lastPort + ", but the highest port is 65535");
         }
-        if (links && !System.getProperty("os.name").startsWith("Linux")) {
-            throw new LocalRedisException("links(true) needs Linux, where every server can have an address of its own;"
-                    + " this is " + System.getProperty("os.name"));
+        if (replicationLinks && !links && tls) {
+            throw new IllegalArgumentException("replicationLinks(true) cannot be combined with TLS. Use links(true)");
+        }
+        ServerBinary.requireSupportedSystem();
+        if (links && !Network.hasSourceAddresses()) {
+            throw new LocalRedisException(
+                    "Cannot inject network faults: they require Linux, where all of 127.0.0.0/8 is"
+                            + " loopback. With only 127.0.0.1, use 'lockstep drill --demo', or replicationLinks(true) in a test");
         }
         LocalDeployment deployment = new LocalDeployment(this, ServerBinary.find(serverBin));
         try {
@@ -417,6 +432,7 @@ public final class LocalRedis {
         copy.fullCoverage = fullCoverage;
         copy.quickDemotion = quickDemotion;
         copy.links = links;
+        copy.replicationLinks = replicationLinks;
         copy.tls = tls;
         copy.config = new ArrayList<>(config);
         return copy;
@@ -425,7 +441,7 @@ public final class LocalRedis {
     private static int requireInRange(int min, int max, int value, String settingName) {
         if (value < min || value > max) {
             throw new IllegalArgumentException(
-                    settingName + " must be between " + min + " and " + max + "; got " + value);
+                    settingName + " must be between " + min + " and " + max + ", but was " + value);
         }
         return value;
     }
@@ -437,8 +453,8 @@ public final class LocalRedis {
     private static String requireUnquotedToken(String settingName, String token) {
         if (!token.matches("[!-~&&[^\"'\\\\]]{1,512}")) {
             throw new IllegalArgumentException(
-                    "A " + settingName + " here is 1 to 512 printable ASCII characters without spaces,"
-                            + " quotes or backslashes, because redis-server cannot keep others in its files");
+                    "The " + settingName + " must be 1 to 512 printable ASCII characters without spaces,"
+                            + " quotes or backslashes, because redis-server cannot store others in its configuration file");
         }
         return token;
     }

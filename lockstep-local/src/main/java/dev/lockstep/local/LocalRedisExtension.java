@@ -126,10 +126,11 @@ public final class LocalRedisExtension
         }
         throw new IllegalStateException(
                 running.isEmpty()
-                        ? "The deployment runs only during a test: ask for it in the test method, not before"
+                        ? "No test is running. Access the deployment from within a test method"
                         : running.size()
-                                + " tests run at the same time, each with a deployment of its own, and this thread"
-                                + " belongs to none of them: have the test method take it as a parameter, and pass it on");
+                                + " tests are running in parallel, each with its own deployment, and this thread"
+                                + " belongs to none of them. Declare a LocalDeployment parameter in the test method,"
+                                + " and pass it to the thread");
     }
 
     private synchronized LocalDeployment sharedDeployment() {
@@ -137,14 +138,14 @@ public final class LocalRedisExtension
             deployment = builder.start();
         }
         if (deployment == null) {
-            throw new IllegalStateException("The deployment runs only while tests do");
+            throw new IllegalStateException("The deployment is available only while tests are running");
         }
         return deployment;
     }
 
     private boolean isKeptForWholeRun() {
         if (keptForWholeRun && freshPerTest) {
-            throw new IllegalStateException("A deployment is either freshForEachTest() or forTheWholeRun()");
+            throw new IllegalStateException("freshForEachTest() and forTheWholeRun() cannot be combined");
         }
         return keptForWholeRun;
     }
@@ -175,7 +176,7 @@ public final class LocalRedisExtension
 
     private synchronized void prepareSharedDeployment() {
         if (keptForWholeRun && activeClasses == 0) {
-            throw new IllegalStateException("forTheWholeRun() needs a static field: this one is new for each test");
+            throw new IllegalStateException("forTheWholeRun() requires the extension to be in a static field");
         }
         if (deployment == null) {
             deployment = builder.start();
@@ -248,11 +249,11 @@ public final class LocalRedisExtension
         }
 
         private static String text(LocalDeployment deployment) {
-            StringBuilder text = new StringBuilder("The last lines of the servers' logs:");
+            StringBuilder text = new StringBuilder("Last lines of the server logs:");
             for (LocalServer server : deployment.servers()) {
                 text.append("\n--- ")
                         .append(server)
-                        .append(server.isAlive() ? "" : ", dead")
+                        .append(server.isAlive() ? "" : ", down")
                         .append('\n')
                         .append(server.logTail(LOG_TAIL_LINES));
             }

@@ -122,16 +122,16 @@ public final class LocalServer {
         boolean ready = deadline.await(() -> !started.isAlive() || isConclusive(pingReply.updateAndGet(a -> ping())));
         if (!started.isAlive()) {
             throw new LocalRedisException(
-                    this + " ended with " + started.exitCode() + " while it started:\n" + logTail(LOG_TAIL_LINES));
+                    this + " exited with code " + started.exitCode() + " during startup:\n" + logTail(LOG_TAIL_LINES));
         }
         if (AUTH_ERROR.matcher(pingReply.get()).matches()) {
-            throw new LocalRedisException(this + " refuses the user that asks it: " + pingReply.get()
-                    + "\nIf its default user is off or has fewer permissions, name another one"
+            throw new LocalRedisException(this + " rejected the credentials: " + pingReply.get()
+                    + "\nIf its default user is disabled or restricted, specify another user"
                     + " with LocalRedis.user(name, password).");
         }
         if (!ready) {
-            throw new LocalRedisException(this + " did not answer PING with PONG within " + deadline.timeout()
-                    + ", last with '" + pingReply.get() + "'. The last lines of its log:\n" + logTail(LOG_TAIL_LINES));
+            throw new LocalRedisException(this + " was not ready within " + deadline + " (last reply to PING: '"
+                    + pingReply.get() + "'). Last lines of its log:\n" + logTail(LOG_TAIL_LINES));
         }
         for (List<String> command : spec.startupCommands()) {
             command(command.toArray(String[]::new));
@@ -150,8 +150,7 @@ public final class LocalServer {
             }
         } catch (IOException e) {
             throw new LocalRedisException(
-                    "Port " + port() + " of 127.0.0.1 (or that of the bus), where " + name() + " listens, was taken",
-                    e);
+                    "Cannot start " + name() + ": port " + port() + " or its cluster bus port is already in use", e);
         }
     }
 
@@ -163,7 +162,7 @@ public final class LocalServer {
     private synchronized void onProcessExited(ServerProcess exited) {
         if (exited == process && exited.pid() != killedPid) {
             stopListening();
-            LOG.warn("{} ended by itself with {}:\n{}", this, exited.exitCode(), logTail(LOG_TAIL_LINES));
+            LOG.warn("{} exited unexpectedly with code {}:\n{}", this, exited.exitCode(), logTail(LOG_TAIL_LINES));
         }
     }
 
@@ -255,7 +254,7 @@ public final class LocalServer {
                 aof.truncate(Math.max(0, aof.size() - bytes));
             }
         } catch (IOException e) {
-            throw new LocalRedisException("Cannot cut the AOF in " + spec.folder(), e);
+            throw new LocalRedisException("Cannot truncate the AOF in " + spec.folder(), e);
         }
         launch(Deadline.after(LocalRedis.DEFAULT_START_TIMEOUT), List.of());
     }
@@ -298,10 +297,12 @@ public final class LocalServer {
         try {
             return spec.endpoint().call(timeout, command);
         } catch (RespConnection.ErrorReply e) {
-            throw new LocalRedisException(this + " answers " + command[0] + " with: " + e.getMessage(), e);
+            throw new LocalRedisException(this + " rejected " + command[0] + ": " + e.getMessage(), e);
         } catch (IOException e) {
             throw new LocalRedisException(
-                    this + " does not answer " + command[0] + " within " + timeout + ": " + e.getMessage(), e);
+                    this + " did not respond to " + command[0] + " within " + Deadline.format(timeout) + ": "
+                            + e.getMessage(),
+                    e);
         }
     }
 

@@ -1,18 +1,24 @@
 package dev.lockstep.local;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Consumer;
 
 /**
  * Injects network faults into a local test deployment, through a TCP proxy in front of each server. Faults are set on a {@link Link}: all
  * connections between two servers, or between the application and a server. A test can cut or delay each link separately.
  *
  * <p>To assign a connection to its link, a proxy must know who opened it. Each server therefore connects from its own loopback address,
- * 127.0.x.y, and unknown addresses count as the application. This works only on Linux, because other systems have just 127.0.0.1.
+ * 127.0.x.y, and unknown addresses count as the application. This works only on Linux, because other systems have just 127.0.0.1. With
+ * {@link LocalRedis#replicationLinks}, a proxy instead recognizes replicas by their handshake, and cannot tell other callers apart.
  */
 final class Network implements AutoCloseable {
     static final String APPLICATION = "app";
@@ -25,6 +31,22 @@ final class Network implements AutoCloseable {
     private final Map<String, String> namesByAddress = new ConcurrentHashMap<>();
     private final Map<String, Link> links = new ConcurrentHashMap<>();
     private final List<NodeProxy> proxies = new CopyOnWriteArrayList<>();
+    private final Map<Integer, String> namesByPort = new ConcurrentHashMap<>();
+    private final boolean replicationOnly;
+
+    Network(boolean replicationOnly) {
+        this.replicationOnly = replicationOnly;
+    }
+
+    /** Whether this machine has more loopback addresses than 127.0.0.1. */
+    static boolean hasSourceAddresses() {
+        try (Socket probe = new Socket()) {
+            probe.bind(new InetSocketAddress(InetAddress.getByAddress(new byte[] {127, 0, 1, 2}), 0));
+            return true;
+        } catch (IOException e) {
+            return false;
+        }
+    }
 
     /** Allocates and registers the loopback address from which the named server will connect to other servers. */
     synchronized String allocateSourceAddress(String server) {
@@ -37,15 +59,24 @@ final class Network implements AutoCloseable {
     /** Creates a proxy that accepts connections on {@code port}, and forwards them to the server's {@code targetPort}. */
     NodeProxy createProxy(String threadName, String server, int port, int targetPort) {
         try {
-            NodeProxy proxy = new NodeProxy(
-                    threadName,
-                    port,
-                    (caller, owningProxy) -> Relay.open(caller, targetPort, linkOf(server, caller), owningProxy));
+            NodeProxy proxy =
+                    new NodeProxy(threadName, port, (caller, owner) -> relay(server, targetPort, caller, owner));
+            namesByPort.put(port, server);
             proxies.add(proxy);
             return proxy;
         } catch (IOException e) {
-            throw new LocalRedisException("Cannot make a proxy for " + server, e);
+            throw new LocalRedisException("Cannot create a proxy for " + server, e);
         }
+    }
+
+    private Relay relay(String server, int targetPort, SocketChannel caller, NodeProxy proxy) throws IOException {
+        LinkConnection connection =
+                new LinkConnection(linkOf(server, caller), caller.socket().getPort(), proxy);
+        Consumer<ByteBuffer> observer = !replicationOnly
+                ? bytes -> {}
+                : new ReplicaHandshake(
+                        port -> connection.moveTo(link(namesByPort.getOrDefault(port, APPLICATION), server)));
+        return Relay.open(caller, targetPort, connection, observer, proxy);
     }
 
     private Link linkOf(String server, SocketChannel caller) {

@@ -86,8 +86,8 @@ final class NodeProxy implements AutoCloseable {
         // A child process that is just being forked may have inherited the listening socket, so wait until the port
         // really refuses connections.
         if (!Deadline.after(SHUTDOWN_TIMEOUT).await(this::refusesConnections)) {
-            throw new LocalRedisException(
-                    "Port " + port + " still accepts callers " + SHUTDOWN_TIMEOUT + " after it was closed");
+            throw new LocalRedisException("Port " + port + " still accepts connections "
+                    + Deadline.format(SHUTDOWN_TIMEOUT) + " after it was closed");
         }
     }
 
@@ -258,7 +258,7 @@ final class NodeProxy implements AutoCloseable {
                 ready.add(connection);
             }
         } catch (IOException e) {
-            LOG.debug("A caller of port {} was lost", port, e);
+            LOG.debug("Cannot accept a connection on port {}", port, e);
         }
     }
 }

@@ -6,6 +6,8 @@ import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.UnknownHostException;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 
 /**
@@ -25,6 +27,9 @@ final class PortLease implements AutoCloseable {
     private static final int MAX_PORT = 32_767;
     private static final int MAX_ATTEMPTS = 200;
     private static final boolean LINUX = System.getProperty("os.name").startsWith("Linux");
+
+    /** The randomly chosen ports of this JVM, on systems where no socket can reserve them. */
+    private static final Set<Integer> CHOSEN_PORTS = ConcurrentHashMap.newKeySet();
 
     private final int port;
     private final Socket holder;
@@ -46,6 +51,9 @@ final class PortLease implements AutoCloseable {
         IOException lastFailure = new IOException("no port tried");
         for (int i = 0; i < MAX_ATTEMPTS; i++) {
             int port = ThreadLocalRandom.current().nextInt(MIN_PORT, MAX_PORT + 1);
+            if (!LINUX && !CHOSEN_PORTS.add(port)) {
+                continue;
+            }
             try {
                 return lease(port, false);
             } catch (IOException e) {
@@ -53,7 +61,8 @@ final class PortLease implements AutoCloseable {
             }
         }
         throw new LocalRedisException(
-                "No free port between " + MIN_PORT + " and " + MAX_PORT + " on 127.0.0.1 in " + MAX_ATTEMPTS + " tries",
+                "Cannot find a free port between " + MIN_PORT + " and " + MAX_PORT + " on 127.0.0.1 in " + MAX_ATTEMPTS
+                        + " attempts",
                 lastFailure);
     }
 
@@ -62,8 +71,8 @@ final class PortLease implements AutoCloseable {
             return lease(port, true);
         } catch (IOException e) {
             throw new LocalRedisException(
-                    "Port " + port + " of 127.0.0.1 is in use (" + e.getMessage()
-                            + "). Stop the program that listens there, or choose another port.",
+                    "Port " + port + " on 127.0.0.1 is already in use (" + e.getMessage()
+                            + "). Stop the program that uses it, or choose another port.",
                     e);
         }
     }
@@ -71,9 +80,9 @@ final class PortLease implements AutoCloseable {
     /** Leases a data port (any free port for 0) and its cluster bus port, and returns them in that order. */
     static List<PortLease> withBus(int port) {
         if (port + BUS_PORT_OFFSET > 65_535) {
-            throw new LocalRedisException(
-                    "A node of a server before 7.0 also listens " + BUS_PORT_OFFSET + " above its port; got " + port
-                            + ". Choose one up to " + (65_535 - BUS_PORT_OFFSET) + ", or a newer server.");
+            throw new LocalRedisException("Port " + port
+                    + " is too high: before Redis 7.0, the cluster bus listens on the port plus " + BUS_PORT_OFFSET
+                    + ". Choose a port up to " + (65_535 - BUS_PORT_OFFSET) + ", or use a newer server.");
         }
         if (port != 0) {
             PortLease dataPort = of(port);
@@ -92,8 +101,8 @@ final class PortLease implements AutoCloseable {
                 dataPort.close();
                 if (i == MAX_ATTEMPTS) {
                     throw new LocalRedisException(
-                            "No two free ports of 127.0.0.1 that are " + BUS_PORT_OFFSET + " apart in " + MAX_ATTEMPTS
-                                    + " tries",
+                            "Cannot find a free data port and cluster bus port (+" + BUS_PORT_OFFSET
+                                    + ") on 127.0.0.1 in " + MAX_ATTEMPTS + " attempts",
                             e);
                 }
             }
@@ -124,6 +133,7 @@ final class PortLease implements AutoCloseable {
 
     @Override
     public void close() {
+        CHOSEN_PORTS.remove(port);
         try {
             holder.close();
         } catch (IOException e) {

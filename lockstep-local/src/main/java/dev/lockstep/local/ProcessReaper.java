@@ -21,7 +21,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Kills the server processes of a local test deployment and removes its temporary folder, even if this JVM gets SIGKILL.
  *
- * <p>A killed JVM runs no shutdown hooks, so a watchdog shell (a "guardian" in messages) does the cleanup:
+ * <p>A killed JVM runs no shutdown hooks, so a watchdog shell (the "cleanup process" in messages) does the cleanup:
  *
  * <ol>
  *   <li>Whenever the set of servers changes, the JVM writes the full list to the shell's stdin, as one line of {@code pid:start} pairs.
@@ -123,14 +123,15 @@ final class ProcessReaper implements AutoCloseable {
             sendProcessList(shell);
             var unused = shell.onExit().thenAccept(this::replaceShell);
         } catch (IOException e) {
-            throw new LocalRedisException("Cannot start the guardian shell: local servers need a POSIX system", e);
+            throw new LocalRedisException(
+                    "Cannot start the cleanup process: local servers require a POSIX shell (sh)", e);
         }
     }
 
     private synchronized void replaceShell(Process dead) {
         shells.remove(dead);
         if (!closing) {
-            LOG.info("A guardian of {} ended with {}; starting another", folder, dead.exitValue());
+            LOG.info("The cleanup process for {} exited with code {}; restarting it", folder, dead.exitValue());
             addShell();
         }
     }
@@ -145,7 +146,7 @@ final class ProcessReaper implements AutoCloseable {
 
     private void requireOpen() {
         if (closing) {
-            throw new LocalRedisException("The deployment in " + folder + " is closed; start another one");
+            throw new LocalRedisException("The deployment in " + folder + " is already closed");
         }
     }
 
@@ -170,7 +171,7 @@ final class ProcessReaper implements AutoCloseable {
             pipe.write(line.toString().getBytes(UTF_8));
             pipe.flush();
         } catch (IOException e) {
-            LOG.debug("A guardian of {} is gone; its successor gets the list", folder, e);
+            LOG.debug("The cleanup process for {} has exited; its replacement will get the process list", folder, e);
         }
     }
 
@@ -187,7 +188,7 @@ final class ProcessReaper implements AutoCloseable {
             String text = new String(ps.getInputStream().readAllBytes(), UTF_8);
             return text.replaceAll("\\n+$", "").replaceAll(" +", "_");
         } catch (IOException e) {
-            throw new LocalRedisException("Process " + pid + " ended before it was started", e);
+            throw new LocalRedisException("Process " + pid + " exited during startup", e);
         }
     }
 
@@ -207,7 +208,7 @@ final class ProcessReaper implements AutoCloseable {
             try {
                 shell.getOutputStream().close();
             } catch (IOException e) {
-                LOG.debug("A guardian of {} is gone already", folder, e);
+                LOG.debug("The cleanup process for {} has already exited", folder, e);
             }
         }
         try {

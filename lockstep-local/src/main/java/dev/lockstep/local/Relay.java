@@ -5,6 +5,7 @@ import java.net.StandardSocketOptions;
 import java.nio.ByteBuffer;
 import java.nio.channels.SelectionKey;
 import java.nio.channels.SocketChannel;
+import java.util.function.Consumer;
 
 /**
  * One connection through a test proxy that forwards bytes unchanged in both directions, subject to the injected network faults. Used by one
@@ -18,19 +19,29 @@ final class Relay implements ProxyConnection {
     private final BytePump requests;
     private final BytePump replies;
 
-    private Relay(SocketChannel client, SocketChannel server, LinkConnection connection, NodeProxy proxy)
+    private Relay(
+            SocketChannel client,
+            SocketChannel server,
+            LinkConnection connection,
+            Consumer<ByteBuffer> requestObserver,
+            NodeProxy proxy)
             throws IOException {
         this.connection = connection;
         this.proxy = proxy;
-        this.requests = new BytePump(client, server);
-        this.replies = new BytePump(server, client);
+        this.requests = new BytePump(client, server, requestObserver);
+        this.replies = new BytePump(server, client, bytes -> {});
         this.client = client.register(proxy.selector(), 0, this);
         this.server = server.register(proxy.selector(), SelectionKey.OP_CONNECT, this);
     }
 
-    /** Connects an accepted client to a port, under the faults of the given link. */
-    static Relay open(SocketChannel client, int targetPort, Link link, NodeProxy proxy) throws IOException {
-        LinkConnection connection = new LinkConnection(link, client.socket().getPort(), proxy);
+    /** Connects an accepted client to a port, under the faults of the connection's link. */
+    static Relay open(
+            SocketChannel client,
+            int targetPort,
+            LinkConnection connection,
+            Consumer<ByteBuffer> requestObserver,
+            NodeProxy proxy)
+            throws IOException {
         SocketChannel server = SocketChannel.open();
         try {
             for (SocketChannel channel : new SocketChannel[] {client, server}) {
@@ -38,8 +49,8 @@ final class Relay implements ProxyConnection {
                 channel.setOption(StandardSocketOptions.TCP_NODELAY, true);
             }
             server.connect(PortLease.loopback(targetPort));
-            Relay relay = new Relay(client, server, connection, proxy);
-            link.onOpened(connection);
+            Relay relay = new Relay(client, server, connection, requestObserver, proxy);
+            connection.link().onOpened(connection);
             return relay;
         } catch (IOException e) {
             client.close();
@@ -63,10 +74,9 @@ final class Relay implements ProxyConnection {
                 return Long.MAX_VALUE;
             }
             boolean requestsHeld = connection.requestsHeld();
-            boolean repliesHeld = connection.repliesHeld();
-            long nextDueNanos = Math.min(
-                    requests.pump(buffer, requestsHeld, connection.delayNanos()),
-                    replies.pump(buffer, repliesHeld, connection.delayNanos()));
+            long requestsDueNanos = requests.pump(buffer, requestsHeld, connection.delayNanos());
+            boolean repliesHeld = connection.repliesHeld(); // a request may have moved the connection to another link
+            long nextDueNanos = Math.min(requestsDueNanos, replies.pump(buffer, repliesHeld, connection.delayNanos()));
             if (requests.isFinished() && replies.isFinished()) {
                 close();
                 return Long.MAX_VALUE;

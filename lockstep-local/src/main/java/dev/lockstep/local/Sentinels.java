@@ -57,8 +57,8 @@ final class Sentinels {
                         "" + deploymentSettings.quorum);
             } catch (LocalRedisException e) {
                 throw new LocalRedisException(
-                        e.getMessage() + "\nIf they watch another primary under the name '" + primaryName
-                                + "', choose one with LocalRedis.primaryName(…).",
+                        e.getMessage() + "\nIf the Sentinels already monitor another primary named '" + primaryName
+                                + "', set another name with LocalRedis.primaryName(…).",
                         e);
             }
             sharedSentinels.add(sentinel);
@@ -107,10 +107,9 @@ final class Sentinels {
 
     private void awaitComplete(LocalServer sentinel, int replicas, int otherSentinels, Deadline deadline) {
         if (!deadline.await(() -> hasCompleteView(sentinel, replicas, otherSentinels))) {
-            throw new LocalRedisException(
-                    sentinel + " does not see a primary, " + replicas + " replicas and " + otherSentinels
-                            + " other sentinels within " + deadline.timeout() + ". The last lines of its log:\n"
-                            + sentinel.logTail(20));
+            throw new LocalRedisException("Timed out after " + deadline + " waiting for " + sentinel
+                    + " to discover the deployment (expected replicas: " + replicas + ", other Sentinels: "
+                    + otherSentinels + "). Last lines of its log:\n" + sentinel.logTail(20));
         }
     }
 

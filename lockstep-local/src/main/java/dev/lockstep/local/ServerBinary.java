@@ -28,14 +28,21 @@ record ServerBinary(Path path, String version) {
     private static final int VERSION_TIMEOUT_SECONDS = 10;
     private static final Pattern VERSION = Pattern.compile("(Redis|Valkey) server v=(\\S+)");
 
+    /** Local servers need a POSIX shell and signals. */
+    static void requireSupportedSystem() {
+        if (System.getProperty("os.name").startsWith("Windows")) {
+            throw new LocalRedisException("Local Redis servers are not supported on Windows. Use WSL, Linux or macOS");
+        }
+    }
+
     /** Finds the server binary. In order of preference: the given path, the system property, the bundled binary, and the PATH. */
     static ServerBinary find(@Nullable Path given) {
         if (given != null) {
-            return check(given, "given as server binary");
+            return check(given, "from serverBin or --server-bin");
         }
         String property = System.getProperty(PROPERTY, "");
         if (!property.isBlank()) {
-            return check(Path.of(property), "named by the system property " + PROPERTY);
+            return check(Path.of(property), "from the system property " + PROPERTY);
         }
         return search(EmbeddedBinary::path, System.getenv().getOrDefault("PATH", ""));
     }
@@ -46,10 +53,10 @@ record ServerBinary(Path path, String version) {
         try {
             Path path = embedded.get();
             if (path != null) {
-                return check(path, "embedded");
+                return check(path, "bundled");
             }
-            failures.add("No redis-server comes along for this platform: no " + EmbeddedBinary.RESOURCE
-                    + " on the class path");
+            failures.add("No redis-server is bundled for this platform: " + EmbeddedBinary.RESOURCE
+                    + " is not on the class path");
         } catch (LocalRedisException e) {
             failures.add(String.valueOf(e.getMessage()));
         }
@@ -59,11 +66,7 @@ record ServerBinary(Path path, String version) {
                 if (!dir.isEmpty() && Files.isRegularFile(path)) {
                     try {
                         ServerBinary found = check(path, "found on the PATH");
-                        LOG.info(
-                                "Local servers are {} ({}), found on the PATH. {}",
-                                path,
-                                found.version(),
-                                failures.get(0));
+                        LOG.info("Using {} ({}), found on the PATH. {}", path, found.version(), failures.get(0));
                         return found;
                     } catch (LocalRedisException e) {
                         failures.add(String.valueOf(e.getMessage()));
@@ -72,19 +75,17 @@ record ServerBinary(Path path, String version) {
             }
         }
         throw new LocalRedisException(
-                "No redis-server found that runs here. Tried, beside serverBin (not given) and the"
-                        + " system property " + PROPERTY + " (not set):\n- " + String.join("\n- ", failures)
-                        + "\n- redis-server and valkey-server on the PATH: no" + (failures.size() > 1 ? " other" : "ne")
-                        + "\nInstall Redis or Valkey (the package redis-server or valkey-server), or name its server binary with"
-                        + " serverBin (--server-bin).");
+                "No usable redis-server found. Install Redis or Valkey (brew install redis, apt install redis-server), or"
+                        + " set serverBin (--server-bin) or the system property " + PROPERTY + ".\n- "
+                        + String.join("\n- ", failures) + "\n- No " + (failures.size() > 1 ? "other " : "")
+                        + "redis-server or valkey-server is on the PATH");
     }
 
     static Path embedded() {
         Path embedded = EmbeddedBinary.path();
         if (embedded == null) {
-            throw new LocalRedisException("No redis-server comes along for this platform: there is no "
-                    + EmbeddedBinary.RESOURCE + " on the class path. Install Redis or Valkey, and name its server"
-                    + " binary with serverBin.");
+            throw new LocalRedisException("No redis-server is bundled for this platform: " + EmbeddedBinary.RESOURCE
+                    + " is not on the class path. Install Redis or Valkey, and set serverBin to its binary.");
         }
         return embedded;
     }
@@ -92,7 +93,8 @@ record ServerBinary(Path path, String version) {
     static ServerBinary check(Path path, String origin) {
         String description = "'" + path + "' (" + origin + ")";
         if (!Files.isRegularFile(path)) {
-            throw new LocalRedisException("No file " + description + ". Name a redis-server or valkey-server binary.");
+            throw new LocalRedisException(
+                    "File not found: " + description + ". Specify a redis-server or valkey-server binary.");
         }
         if (!Files.isExecutable(path)) {
             throw new LocalRedisException(description + whyItCannotBeRun(path));
@@ -111,8 +113,8 @@ record ServerBinary(Path path, String version) {
         try {
             if (PosixFilePermissions.toString(Files.getPosixFilePermissions(path))
                     .contains("x")) {
-                return " is an executable file, but may not be run from there: the folder is mounted noexec, or only others"
-                        + " may run it. Copy it to a folder of yours from which programs may be run.";
+                return " cannot be executed: its file system is mounted noexec, or this user lacks the permission."
+                        + " Copy it to a directory that allows execution.";
             }
         } catch (IOException e) {
             return " is not executable: " + e.getMessage();
@@ -145,7 +147,7 @@ record ServerBinary(Path path, String version) {
                     .start();
             if (!process.waitFor(VERSION_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
                 process.destroyForcibly();
-                throw new LocalRedisException(description + " did not answer --version within "
+                throw new LocalRedisException(description + " did not respond to --version within "
                         + VERSION_TIMEOUT_SECONDS + " s; is it a redis-server?");
             }
             return new String(process.getInputStream().readNBytes(2_000), UTF_8).strip();
@@ -153,7 +155,7 @@ record ServerBinary(Path path, String version) {
             throw new LocalRedisException(description + " does not run on this machine: " + e.getMessage(), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new LocalRedisException("Interrupted while asking " + description + " for its version", e);
+            throw new LocalRedisException("Interrupted while reading the version of " + description, e);
         }
     }
 }

@@ -36,7 +36,7 @@ final class ServerFactory implements AutoCloseable {
         this.settings = settings;
         this.binary = binary;
         this.folder = folder;
-        this.network = settings.links ? new Network() : null;
+        this.network = settings.links || settings.replicationLinks ? new Network(!settings.links) : null;
         this.reaper = new ProcessReaper(folder, settings.dir == null);
     }
 
@@ -46,7 +46,7 @@ final class ServerFactory implements AutoCloseable {
         try {
             reaper.makeFolder();
         } catch (IOException e) {
-            throw new LocalRedisException("Cannot make the folder " + folder, e);
+            throw new LocalRedisException("Cannot create directory " + folder, e);
         }
         // sentinelOwner is another deployment whose Sentinels this deployment shares.
         if (settings.sentinelOwner != null) {
@@ -85,15 +85,15 @@ final class ServerFactory implements AutoCloseable {
                 if (log.contains("Dynamic loading not supported")) {
                     throw new LocalRedisException(
                             binary.path() + " (" + binary.version()
-                                    + ") is linked statically, as the server that comes along"
-                                    + " is, and loads no modules. Name an installed redis-server or valkey-server with"
+                                    + ") cannot load modules: like the bundled server, it is statically linked."
+                                    + " Specify an installed redis-server or valkey-server with"
                                     + " serverBin (--server-bin).",
                             e);
                 }
                 if (log.contains("tls-port") && log.contains("Bad directive")) {
                     throw new LocalRedisException(
                             binary.path() + " (" + binary.version() + ") was built without TLS."
-                                    + " Name a redis-server with TLS as serverBin (--server-bin).",
+                                    + " Specify a build with TLS support with serverBin (--server-bin).",
                             e);
                 }
                 boolean portLost = fixedPort == 0 && log.contains("Address already in use");
@@ -158,7 +158,7 @@ final class ServerFactory implements AutoCloseable {
             try {
                 return leaser.applyAsInt(previousPort);
             } catch (LocalRedisException e) {
-                LOG.debug("{} gets another port than the one before it", name, e);
+                LOG.debug("Cannot reuse the previous port of {}", name, e);
             }
         }
         return leaser.applyAsInt(fixedPort);
@@ -202,9 +202,8 @@ final class ServerFactory implements AutoCloseable {
      */
     private ServerConfig commonConf(String name, Ports ports) {
         ServerConfig conf = new ServerConfig().addPerServer("dir", folder.resolve(name));
-        // With proxies, each server connects from its own loopback address, so that a proxy can identify the calling
-        // server.
-        if (network == null) {
+        // With links(true), each server connects from its own loopback address, by which a proxy identifies it.
+        if (network == null || !settings.links) {
             conf.add("bind", "127.0.0.1");
         } else if (binary.isBefore7()) {
             // Before 7.0, a server connects to others from the first address at which it listens.
@@ -314,9 +313,10 @@ final class ServerFactory implements AutoCloseable {
         return certificates;
     }
 
-    Network network() {
-        if (network == null) {
-            throw new IllegalStateException("Links need proxies: start the deployment with LocalRedis.links(true)");
+    /** @param betweenDataNodes whether the caller needs only a link between two data nodes */
+    Network network(boolean betweenDataNodes) {
+        if (network == null || !(settings.links || betweenDataNodes)) {
+            throw new IllegalStateException("This link has no proxy. Start the deployment with LocalRedis.links(true)");
         }
         return network;
     }

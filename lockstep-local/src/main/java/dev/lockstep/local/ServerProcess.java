@@ -111,11 +111,11 @@ final class ServerProcess {
         try {
             if (!process.waitFor(SIGNAL_TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
                 throw new LocalRedisException(
-                        "Process " + pid() + " is still alive " + SIGNAL_TIMEOUT + " after SIGKILL");
+                        "Process " + pid() + " is still running " + Deadline.format(SIGNAL_TIMEOUT) + " after SIGKILL");
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new LocalRedisException("Interrupted while process " + pid() + " ends", e);
+            throw new LocalRedisException("Interrupted while waiting for process " + pid() + " to exit", e);
         }
         reaper.unregister(pid());
     }
@@ -152,7 +152,8 @@ final class ServerProcess {
                     .start()
                     .waitFor();
             if (code != 0) {
-                throw new LocalRedisException("No process " + pid() + " to send SIG" + name + " to; restart it first");
+                throw new LocalRedisException(
+                        "Cannot send SIG" + name + ": process " + pid() + " is not running. Restart it first");
             }
         } catch (IOException e) {
             throw new LocalRedisException("Cannot send SIG" + name + " to process " + pid(), e);

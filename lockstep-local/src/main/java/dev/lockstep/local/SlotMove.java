@@ -47,8 +47,7 @@ public final class SlotMove {
 
     SlotMove(Cluster cluster, LocalServer from, LocalServer to, List<Integer> slots, LocalRedis settings) {
         if (from.equals(to)) {
-            throw new IllegalArgumentException(
-                    "Slots move from one primary to another, not from " + from + " to itself");
+            throw new IllegalArgumentException("Cannot move slots from " + from + " to itself");
         }
         slots.forEach(slot -> Objects.checkIndex(slot, Cluster.SLOTS));
         this.cluster = cluster;
@@ -63,7 +62,7 @@ public final class SlotMove {
     /** How many keys move at a time, during which the source answers no caller; 10 if not set. */
     public SlotMove keysPerStep(int count) {
         if (count < 1) {
-            throw new IllegalArgumentException("At least 1 key goes at a time; got " + count);
+            throw new IllegalArgumentException("The number of keys per step must be at least 1, but was " + count);
         }
         keysPerStep = count;
         return this;
@@ -173,9 +172,9 @@ public final class SlotMove {
                     return false;
                 }
                 if (deadline.isExpired()) {
-                    throw new LocalRedisException(
-                            "No slot can be moved: " + node + " does not say within " + CLUSTER_WAIT_TIMEOUT
-                                    + " that the cluster is up; the last lines of its log:\n" + node.logTail(5));
+                    throw new LocalRedisException("Cannot move slots: " + node
+                            + " did not report cluster_state:ok within " + Deadline.format(CLUSTER_WAIT_TIMEOUT)
+                            + ". Last lines of its log:\n" + node.logTail(5));
                 }
                 LockSupport.parkNanos(POLL_INTERVAL_NANOS);
             }
@@ -284,6 +283,6 @@ public final class SlotMove {
 
     @Override
     public String toString() {
-        return size() + " slots from " + from + " to " + to;
+        return size() + (size() == 1 ? " slot" : " slots") + " from " + from + " to " + to;
     }
 }

@@ -27,7 +27,7 @@ final class SlotPeer implements AutoCloseable {
         try {
             connection = server.spec().endpoint().connect(COMMAND_TIMEOUT).binarySafe();
         } catch (IOException e) {
-            throw new LocalRedisException("No slot can be moved: " + server + " cannot be connected to", e);
+            throw new LocalRedisException("Cannot move slots: cannot connect to " + server, e);
         }
     }
 
@@ -47,7 +47,7 @@ final class SlotPeer implements AutoCloseable {
             connection.send(command);
             pending.add(new PendingCommand(slot, describe(command)));
         } catch (IOException e) {
-            throw failure(slot, "cannot be sent " + describe(command) + ": " + e.getMessage(), e);
+            throw failure(slot, "is unreachable for " + describe(command) + ": " + e.getMessage(), e);
         }
     }
 
@@ -56,9 +56,9 @@ final class SlotPeer implements AutoCloseable {
         try {
             return connection.receive();
         } catch (RespConnection.ErrorReply e) {
-            throw failure(oldest.slot(), "answers " + oldest.description() + " with: " + e.getMessage(), e);
+            throw failure(oldest.slot(), "rejected " + oldest.description() + ": " + e.getMessage(), e);
         } catch (IOException e) {
-            throw failure(oldest.slot(), "does not answer " + oldest.description() + ": " + e.getMessage(), e);
+            throw failure(oldest.slot(), "did not respond to " + oldest.description() + ": " + e.getMessage(), e);
         }
     }
 
@@ -85,7 +85,7 @@ final class SlotPeer implements AutoCloseable {
             action.run();
             return true;
         } catch (LocalRedisException e) {
-            LOG.debug("Told no more of moved slots", e);
+            LOG.debug("Cannot notify a node of the moved slots", e);
             close();
             return false;
         }
@@ -93,8 +93,8 @@ final class SlotPeer implements AutoCloseable {
 
     private LocalRedisException failure(int slot, String problem, IOException cause) {
         return new LocalRedisException(
-                "Slot " + slot + " on its way: " + server + " " + problem + ". Of " + move + ", " + move.moved()
-                        + " have arrived; move them again, by the primaries that the two shards have now",
+                "Migration of slot " + slot + " failed: " + server + " " + problem + ". Moved " + move.moved() + " of "
+                        + move + "; retry the move with the current primaries of both shards",
                 cause);
     }
 

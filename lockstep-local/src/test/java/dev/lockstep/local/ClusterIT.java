@@ -41,7 +41,7 @@ class ClusterIT {
             LocalServer old = redis.primary(16_383);
             old.kill();
             assertThat(redis.primaries()).hasSize(2).doesNotContain(old);
-            assertThatThrownBy(() -> redis.primary(16_383)).hasMessageContaining("dead");
+            assertThatThrownBy(() -> redis.primary(16_383)).hasMessageContaining("is down");
             await().atMost(BOUND).until(() -> redis.primaries().size() == 3);
             old.restart();
             await().atMost(BOUND)
@@ -97,7 +97,7 @@ class ClusterIT {
             assertThat(redis.primary()).isEqualTo(to);
             assertThatThrownBy(() -> redis.moveSlots(from, to, 16_000, 16_001).run())
                     .isInstanceOf(LocalRedisException.class)
-                    .hasMessageContaining("Slot 16000 on its way: " + from)
+                    .hasMessageContaining("Migration of slot 16000 failed: " + from)
                     .hasMessageContaining("not the owner");
         }
     }
@@ -134,7 +134,7 @@ class ClusterIT {
             old.kill();
             assertThatThrownBy(run::get)
                     .hasRootCauseInstanceOf(IOException.class)
-                    .hasMessageContaining("move them again");
+                    .hasMessageContaining("retry the move");
             await().atMost(BOUND).until(() -> redis.primaries().size() == 3);
             LocalServer from = redis.primary(1_499);
             assertThat(from).isNotEqualTo(old);

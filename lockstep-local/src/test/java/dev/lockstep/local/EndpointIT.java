@@ -283,7 +283,7 @@ class EndpointIT {
     void aMistakeInAPlanIsNamed() {
         Map<String, Runnable> mistakes = Map.of(
                 "at least one server", LocalEndpoint::to,
-                "Expected a command", () -> plain().refuse("CLIENT KILL ID"),
+                "Invalid command", () -> plain().refuse("CLIENT KILL ID"),
                 "one line", () -> plain().info("role", "a\r\nb"));
         mistakes.forEach((words, mistake) -> assertThatThrownBy(mistake::run)
                 .isInstanceOf(IllegalArgumentException.class)

@@ -59,6 +59,36 @@ class LinksIT {
     }
 
     @Test
+    void aReplicationLinkIsRecognizedWithoutAnAddressOfItsOwn() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone()
+                .replicas(2)
+                .password("secret")
+                .replicationLinks(true)
+                .start()) {
+            LocalServer primary = redis.primary();
+            LocalServer cutOff = redis.replicas().get(0);
+            LocalServer other = redis.replicas().get(1);
+            Link link = redis.link(primary, cutOff);
+            assertThat(primary.command("CLIENT", "LIST", "TYPE", "replica").toString())
+                    .doesNotContain("addr=127.0.1.");
+
+            link.cut();
+            LinkConnection first = link.connections().get(0);
+            first.reset(); // the fault also applies to the replica's next connection
+            await().atMost(BOUND)
+                    .until(() ->
+                            !link.connections().isEmpty() && !link.connections().contains(first));
+            primary.command("SET", "foo", "bar");
+            await().atMost(BOUND).until(() -> "bar".equals(other.command("GET", "foo")));
+            await().during(A_WHILE).atMost(BOUND).until(() -> cutOff.command("GET", "foo") == null);
+
+            link.heal();
+            await().atMost(BOUND).until(() -> "bar".equals(cutOff.command("GET", "foo")));
+            assertThatThrownBy(() -> redis.clientLink(primary)).hasMessageContaining("links(true)");
+        }
+    }
+
+    @Test
     void aCutLinkHoldsEveryByteUntilItIsHealed() throws Exception {
         try (LocalDeployment redis = LocalRedis.standalone().links(true).start()) {
             LocalServer node = redis.primary();

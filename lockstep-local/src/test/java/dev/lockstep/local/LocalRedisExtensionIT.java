@@ -162,7 +162,7 @@ class LocalRedisExtensionIT {
             assertThat(failure).hasMessage("on purpose");
             assertThat(failure.getSuppressed()[0])
                     .hasMessageContaining("node-1")
-                    .hasMessageContaining("dead")
+                    .hasMessageContaining(", down")
                     .hasMessageContaining("Ready to accept connections");
         });
         assertThat(SEEN.get("fails")).doesNotExist();

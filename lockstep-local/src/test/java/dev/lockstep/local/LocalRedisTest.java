@@ -40,7 +40,7 @@ class LocalRedisTest {
         LocalRedis watched = LocalRedis.cluster().sentinels(3).quorum(2);
         assertThatThrownBy(watched::start)
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("no sentinels");
+                .hasMessageContaining("cannot have Sentinels");
         LocalRedis high = LocalRedis.cluster().port(65_531);
         assertThatThrownBy(high::start)
                 .isInstanceOf(IllegalArgumentException.class)
@@ -52,7 +52,7 @@ class LocalRedisTest {
         LocalRedis plan = LocalRedis.sentinel().sentinels(3).quorum(4);
         assertThatThrownBy(plan::start)
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("3 sentinels");
+                .hasMessageContaining("number of Sentinels (3)");
     }
 
     @Test

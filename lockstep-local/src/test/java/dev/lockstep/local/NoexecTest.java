@@ -13,10 +13,13 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A JVM that finds folders mounted noexec; only where the system lets us mount any, in a namespace of that JVM's own. */
 @Tag("long")
+@EnabledOnOs(value = OS.LINUX, disabledReason = "Requires Linux: mount namespaces")
 class NoexecTest {
     private static final String FAKE = "#!/bin/sh\necho 'Redis server v=9.9.9 sha=00000000:0'\n";
     private static final int CANNOT_MOUNT = 77;

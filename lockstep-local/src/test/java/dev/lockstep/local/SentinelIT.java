@@ -104,7 +104,7 @@ class SentinelIT {
             await().atMost(BOUND).until(() -> "bar".equals(old.command("GET", "foo")));
             assertThat(redis.primary()).as("nobody deposes a new primary").isEqualTo(next);
             assertThat(redis.nonDefaultSettings())
-                    .contains("sentinel, by command: SENTINEL DEBUG info-period 500 publish-period 200");
+                    .contains("sentinel, set at runtime: SENTINEL DEBUG info-period 500 publish-period 200");
         }
     }
 
@@ -169,7 +169,7 @@ class SentinelIT {
         assertThatThrownBy(plan::start)
                 .isInstanceOf(LocalRedisException.class)
                 .hasMessageContaining("node-2")
-                .hasMessageContaining("not in sync");
+                .hasMessageContaining("to sync with");
     }
 
     @Test

@@ -10,8 +10,11 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
+@DisabledOnOs(value = OS.WINDOWS, disabledReason = "Requires Linux or macOS: shell scripts and POSIX file modes")
 class ServerBinaryTest {
     @TempDir
     Path dir;
@@ -31,7 +34,7 @@ class ServerBinaryTest {
         assertThatThrownBy(() -> ServerBinary.find(dir.resolve("nothing")))
                 .isInstanceOf(LocalRedisException.class)
                 .hasMessageContaining(dir.resolve("nothing").toString())
-                .hasMessageContaining("No file");
+                .hasMessageContaining("File not found");
     }
 
     @Test
@@ -94,7 +97,7 @@ class ServerBinaryTest {
         Files.setPosixFilePermissions(open, PosixFilePermissions.fromString("rwxrwxrwx"));
         Path ours = dir.resolve("ours/lockstep");
         Path unpacked = EmbeddedBinary.unpack(List.of(open, ours));
-        assumeTrue(unpacked != null, "None comes along for this platform");
+        assumeTrue(unpacked != null, "No server is bundled for this platform");
         assertThat(unpacked.getParent()).isEqualTo(ours);
         assertThat(open).isEmptyDirectory();
         assertThat(ServerBinary.check(unpacked, "unpacked").version()).startsWith("Redis 7.0.15");

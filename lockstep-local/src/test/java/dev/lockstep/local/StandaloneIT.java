@@ -74,7 +74,7 @@ class StandaloneIT {
             assertThat(server.isAlive()).isFalse();
             assertThatThrownBy(server::pause)
                     .isInstanceOf(LocalRedisException.class)
-                    .hasMessageContaining("restart");
+                    .hasMessageContaining("Restart it");
         }
     }
 
@@ -146,7 +146,7 @@ class StandaloneIT {
                 .config("loadmodule", dir.resolve("some.so").toString());
         assertThatThrownBy(plan::start)
                 .isInstanceOf(LocalRedisException.class)
-                .hasMessageContaining("linked statically")
+                .hasMessageContaining("statically linked")
                 .hasMessageContaining("serverBin (--server-bin)");
     }
 

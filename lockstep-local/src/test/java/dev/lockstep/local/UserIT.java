@@ -68,7 +68,7 @@ class UserIT {
                 LocalRedis.standalone().user("app", "secret").config("user", "app on >another +@all"))) {
             assertThatThrownBy(plan::start)
                     .isInstanceOf(LocalRedisException.class)
-                    .hasMessageContaining("refuses the user")
+                    .hasMessageContaining("rejected the credentials")
                     .hasMessageContaining("LocalRedis.user(name, password)");
         }
     }

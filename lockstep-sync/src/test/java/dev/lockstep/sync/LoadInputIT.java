@@ -82,7 +82,7 @@ class LoadInputIT {
 
         assertThat(keys()).containsExactly("a", "c");
         assertThat(result.targetKeys()).isEqualTo(3);
-        assertThat(result.warnings()).singleElement().asString().contains("dump.rdb is not loaded");
+        assertThat(result.warnings()).singleElement().asString().contains("dump.rdb is ignored");
     }
 
     @Test
@@ -217,16 +217,18 @@ class LoadInputIT {
     void otherFilesAreNamedForWhatTheyAre() throws Exception {
         byte[] packed = packed(snapshotOf("a"));
 
-        assertRefused(load(target, folder), "has no file that ends with");
+        assertRefused(load(target, folder), "contains no .rdb");
         assertRefused(load(target, folder.resolve("none.rdb")), "none.rdb does not exist");
         assertRefused(load(target, file("empty.rdb", new byte[0])), "is empty");
         assertRefused(load(target, file("zip.rdb", new byte[] {'P', 'K', 3, 4})), "zip archive");
-        assertRefused(load(target, file("cut.rdb.gz", Arrays.copyOf(packed, packed.length - 4))), "end too early");
-        assertRefused(load(target, file("a.1.incr.aof", commands("SET a 1"))), "is an increment");
+        assertRefused(
+                load(target, file("cut.rdb.gz", Arrays.copyOf(packed, packed.length - 4))),
+                "unexpected end of compressed data");
+        assertRefused(load(target, file("a.1.incr.aof", commands("SET a 1"))), "is an incremental AOF file");
         assertRefused(
                 load(target, file("a.manifest", "file ../a type b".getBytes(StandardCharsets.UTF_8))),
                 "Line 1",
-                "has a path");
+                "contains a path");
         assertRefused(
                 load(target, file("a.aof", commands("SET a 1", "CONFIG SET maxmemory 1"))),
                 "after byte 27",

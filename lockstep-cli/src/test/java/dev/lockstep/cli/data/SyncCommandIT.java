@@ -324,6 +324,6 @@ class SyncCommandIT {
         Files.writeString(temp.resolve("file"), "not a folder");
         Run run = sync("file", "--until-caught-up");
         assertThat(run.code()).isEqualTo(1);
-        assertThat(run.err()).contains("\nlockstep: The spool folder " + temp.resolve("file"));
+        assertThat(run.err()).contains("\nlockstep: Cannot use the spool directory " + temp.resolve("file"));
     }
 }

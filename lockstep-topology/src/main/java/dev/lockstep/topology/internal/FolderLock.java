@@ -20,6 +20,9 @@ public final class FolderLock implements Closeable {
     /** The files that this process has locked. The file lock cannot guard those: closing any channel to the file releases it. */
     private static final Set<Path> LOCKED_FILES = ConcurrentHashMap.newKeySet();
 
+    /** The start of the file, which is not locked: on Windows, other processes cannot read locked bytes. */
+    private static final int PID_BYTES = 32;
+
     private static final String OWN_PID = Long.toString(ProcessHandle.current().pid());
 
     private final Path file;
@@ -45,8 +48,8 @@ public final class FolderLock implements Closeable {
         try {
             channel =
                     OwnerOnly.open(file, StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
-            if (channel.tryLock() == null) {
-                ByteBuffer bytes = ByteBuffer.allocate(32);
+            if (channel.tryLock(PID_BYTES, Long.MAX_VALUE - PID_BYTES, false) == null) {
+                ByteBuffer bytes = ByteBuffer.allocate(PID_BYTES);
                 channel.read(bytes, 0);
                 String owner = new String(bytes.array(), 0, bytes.position(), StandardCharsets.US_ASCII).strip();
                 throw lockedException.apply(owner.isEmpty() ? "(unknown)" : owner);

@@ -29,6 +29,8 @@ import jdk.net.ExtendedSocketOptions;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -56,6 +58,9 @@ class TcpKeepAliveTest {
     }
 
     @Test
+    @DisabledOnOs(
+            value = OS.WINDOWS,
+            disabledReason = "Requires Linux or macOS: keepalive options, which older JDKs lack on Windows")
     void it_configures_a_socket_of_the_jdk() {
         Channel channel = connect(NioIoHandler.newFactory(), NioSocketChannel.class, Duration.ofMinutes(1));
 
@@ -96,7 +101,7 @@ class TcpKeepAliveTest {
     }
 
     private EpollSocketChannel connectWithEpoll(Duration timeout) {
-        assumeTrue(Epoll.isAvailable());
+        assumeTrue(Epoll.isAvailable(), "Requires Linux: epoll");
         return (EpollSocketChannel) connect(EpollIoHandler.newFactory(), EpollSocketChannel.class, timeout);
     }
 

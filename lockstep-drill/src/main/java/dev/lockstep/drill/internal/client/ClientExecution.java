@@ -49,8 +49,7 @@ public final class ClientExecution implements AutoCloseable {
         this.schedule = Schedule.of(settings);
         this.clients = clients;
         this.listener = listener;
-        this.servers = DrilledServers.start(
-                settings.topology(), settings.faults(), settings.serverBin(), System::nanoTime, listener);
+        this.servers = DrilledServers.start(settings, System::nanoTime, listener);
         this.observed = servers.observed();
     }
 

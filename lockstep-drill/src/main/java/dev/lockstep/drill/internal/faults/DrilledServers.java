@@ -82,7 +82,24 @@ public final class DrilledServers implements AutoCloseable {
             LongSupplier nanoTime,
             DrillListener listener) {
         // links(true) puts a proxy in front of each server, so that faults can cut or delay its traffic.
-        LocalRedis builder = builderFor(topology).password(PASSWORD).links(true);
+        return start(builderFor(topology).links(true), topology, faults, serverBin, nanoTime, listener);
+    }
+
+    /** Starts the servers of a client drill. The demo delays only replication, and so needs no address but 127.0.0.1. */
+    public static DrilledServers start(DrillSettings settings, LongSupplier nanoTime, DrillListener listener) {
+        LocalRedis builder =
+                builderFor(settings.topology()).links(!settings.isDemo()).replicationLinks(true);
+        return start(builder, settings.topology(), settings.faults(), settings.serverBin(), nanoTime, listener);
+    }
+
+    private static DrilledServers start(
+            LocalRedis builder,
+            DrillSettings.Topology topology,
+            Set<FaultKind> faults,
+            @Nullable Path serverBin,
+            LongSupplier nanoTime,
+            DrillListener listener) {
+        builder.password(PASSWORD);
         if (serverBin != null) {
             builder.serverBin(serverBin);
         }

@@ -28,7 +28,7 @@ public final class LogLines implements AutoCloseable {
         // While another thread initializes SLF4J, it returns substitute loggers.
         for (int polls = 0; LoggerFactory.getILoggerFactory() instanceof SubstituteLoggerFactory; polls++) {
             if (polls == 100) {
-                throw new IllegalStateException("SLF4J was not set up within 10 s");
+                throw new IllegalStateException("SLF4J was not initialized within 10 s");
             }
             LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(100));
         }

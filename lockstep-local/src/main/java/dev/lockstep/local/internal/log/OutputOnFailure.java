@@ -32,6 +32,7 @@ public final class OutputOnFailure implements TestExecutionListener {
 
     private final Map<TestIdentifier, Long> startOffsets = new ConcurrentHashMap<>();
     private final Map<Status, Integer> totals = new ConcurrentSkipListMap<>();
+    private final AtomicInteger skipped = new AtomicInteger();
     private volatile @Nullable Redirection redirection;
 
     record Redirection(Path file, PrintStream toFile, PrintStream console) {}
@@ -63,6 +64,22 @@ public final class OutputOnFailure implements TestExecutionListener {
                             totals.values().stream().mapToInt(Integer::intValue).sum(),
                             totals.getOrDefault(Status.FAILED, 0),
                             totals.getOrDefault(Status.ABORTED, 0));
+        }
+        int skippedCount = skipped.getAndSet(0);
+        if (output != null && skippedCount > 0) {
+            output.console()
+                    .printf(
+                            "Skipped %d %s Linux (this is %s); the reports in target give the reasons%n",
+                            skippedCount,
+                            skippedCount == 1 ? "test or class that requires" : "tests or classes that require",
+                            System.getProperty("os.name"));
+        }
+    }
+
+    @Override
+    public void executionSkipped(TestIdentifier test, String reason) {
+        if (reason.contains("Linux")) {
+            skipped.incrementAndGet();
         }
     }
 
@@ -110,7 +127,7 @@ public final class OutputOnFailure implements TestExecutionListener {
             try (InputStream log = new FileInputStream(output.file().toFile())) {
                 log.skipNBytes(start);
                 output.console()
-                        .println("The output during a failed test, from " + output.file() + ":\n"
+                        .println("Output of the failed test, from " + output.file() + ":\n"
                                 + new String(log.readAllBytes(), UTF_8));
             } catch (IOException e) {
                 throw new UncheckedIOException(e);

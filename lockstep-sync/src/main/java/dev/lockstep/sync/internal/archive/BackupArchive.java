@@ -171,8 +171,7 @@ public final class BackupArchive implements AutoCloseable {
         // The header lists only closed moment files, so an unlisted last file counts as open.
         if (openFile != null
                 && !openFile.id().isFormat1()
-                && !header.requiredFiles()
-                        .containsKey(folder.relativize(openFile.path()).toString())) {
+                && !header.requiredFiles().containsKey(PrivateFiles.relativeName(folder, openFile.path()))) {
             PrivateFiles.force(openFile.path());
             PrivateFiles.rename(
                     openFile.path(),

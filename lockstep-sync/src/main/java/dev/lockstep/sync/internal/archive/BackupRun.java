@@ -195,7 +195,11 @@ public final class BackupRun {
 
     /** Whether any bytes of its snapshot are left. */
     boolean hasSnapshotFile() {
-        return files.get(0).actualPath().toFile().length() > 0;
+        try {
+            return Files.size(files.get(0).actualPath()) > 0;
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     /** The closed files that exist with the expected size, including those after a damaged one. */

@@ -172,7 +172,7 @@ public final class ClosedFileUploader {
     }
 
     private String logEntry(Path file, String version) {
-        return folder.relativize(file) + " " + version;
+        return PrivateFiles.relativeName(folder, file) + " " + version;
     }
 
     private static void compress(Path uncompressed) throws IOException {
@@ -204,7 +204,7 @@ public final class ClosedFileUploader {
         String entry = logEntry(file, version);
         currentEntries.add(entry);
         if (!uploadedEntries.contains(entry) && Files.exists(file)) {
-            runUploadCommand(folder.relativize(file).toString());
+            runUploadCommand(PrivateFiles.relativeName(folder, file));
             uploadedEntries.add(entry);
             Files.writeString(
                     folder.resolve(UPLOAD_LOG_FILE),

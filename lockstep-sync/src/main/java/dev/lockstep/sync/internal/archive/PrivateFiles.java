@@ -1,7 +1,9 @@
 package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.spool.Disk;
 import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.topology.internal.AtomicRename;
 import dev.lockstep.topology.internal.FolderLock;
 import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
@@ -13,7 +15,6 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.PosixFileAttributeView;
 import java.nio.file.attribute.PosixFileAttributes;
@@ -36,7 +37,7 @@ final class PrivateFiles {
     static Path createRootFolder(Path folder) throws IOException {
         if (!Files.isDirectory(folder)) {
             OwnerOnly.createDirectories(folder);
-            force(parent(folder));
+            Disk.forceDirectory(parent(folder));
         }
         return folder;
     }
@@ -107,8 +108,8 @@ final class PrivateFiles {
     }
 
     static void rename(Path from, Path to) throws IOException {
-        Files.move(from, to, StandardCopyOption.ATOMIC_MOVE);
-        force(parent(to));
+        AtomicRename.rename(from, to);
+        Disk.forceDirectory(parent(to));
     }
 
     /** -1 if there is no such file. */
@@ -168,13 +169,14 @@ final class PrivateFiles {
         }
     }
 
-    /** Fsyncs a file or directory. */
-    static void force(Path path) throws IOException {
-        if (OwnerOnly.isPosix(path)) {
-            try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
-                channel.force(true);
-            }
-        }
+    /** Fsyncs a file. */
+    static void force(Path file) throws IOException {
+        Disk.forceFile(file);
+    }
+
+    /** The name under which a backup lists and uploads a file. It has forward slashes on every system. */
+    static String relativeName(Path folder, Path file) {
+        return folder.relativize(file).toString().replace(folder.getFileSystem().getSeparator(), "/");
     }
 
     private static Path parent(Path path) {

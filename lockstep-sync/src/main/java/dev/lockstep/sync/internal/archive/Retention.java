@@ -208,7 +208,7 @@ public final class Retention {
                     ? file.id().compareTo(firstOpenId) < 0
                     : restorableNamedFiles.contains(file.path())) {
                 requiredFiles.put(
-                        backup.folder().relativize(file.path()).toString(),
+                        PrivateFiles.relativeName(backup.folder(), file.path()),
                         new BackupHeader.RequiredFile(
                                 file.sizeBytes(),
                                 file.first().time(),
@@ -219,7 +219,7 @@ public final class Retention {
             if (upcoming.keptRuns.contains(run.folder())) {
                 RunIndex index = run.index();
                 requiredFiles.put(
-                        backup.folder().relativize(index.uploadPath()).toString(),
+                        PrivateFiles.relativeName(backup.folder(), index.uploadPath()),
                         new BackupHeader.RequiredFile(0, index.startedAt(), index.startedAt()));
             }
         }

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.archive;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.file.Manifest;
 import dev.lockstep.topology.Position;
+import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -66,9 +67,10 @@ record RunIndex(
     static List<Path> listIndexFiles(Path run) throws IOException {
         Collection<Path> indexFiles = FileId.listFiles(run, PREFIX).values();
         FileId id = FileId.parse(run.getFileName().toString(), BackupRun.RUN_PREFIX);
+        String anyId = OwnerOnly.isPosix(run) ? "*" : "ID"; // Windows allows no * in a path
         return !indexFiles.isEmpty()
                 ? List.copyOf(indexFiles)
-                : List.of(run.resolve(id != null && id.isFormat1() ? FORMAT_1_FILE_NAME : PREFIX + "*"));
+                : List.of(run.resolve(id != null && id.isFormat1() ? FORMAT_1_FILE_NAME : PREFIX + anyId));
     }
 
     /** @throws IllegalArgumentException if it is damaged */

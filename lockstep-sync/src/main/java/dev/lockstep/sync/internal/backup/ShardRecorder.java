@@ -19,6 +19,7 @@ import dev.lockstep.sync.internal.source.PrimaryPoller;
 import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceListener;
 import dev.lockstep.sync.internal.source.SourceState;
+import dev.lockstep.sync.internal.spool.Disk;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotAbandonedException;
 import dev.lockstep.sync.internal.spool.Spool;
@@ -219,7 +220,7 @@ final class ShardRecorder {
     }
 
     private long freeBytes() {
-        return context.archive.folder().toFile().getUsableSpace();
+        return Disk.freeBytes(context.archive.folder());
     }
 
     private void warn(String problem) {

@@ -16,6 +16,7 @@ public record Damage(Path file, long position, String description, int laterFile
         return file + " cannot be read beyond byte " + position + ": " + description.replaceFirst("\\.$", "")
                 + (laterFiles == 0
                         ? ""
-                        : ". That cuts off " + laterFiles + " later file" + (laterFiles > 1 ? "s" : ""));
+                        : ". As a result, " + laterFiles + " later file" + (laterFiles > 1 ? "s" : "")
+                                + " cannot be used");
     }
 }

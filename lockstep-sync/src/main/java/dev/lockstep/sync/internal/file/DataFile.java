@@ -101,7 +101,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         if (cause instanceof NoSuchFileException) {
             text = " does not exist. Check the path";
         } else if (cause instanceof AccessDeniedException) {
-            text = " may not be read by this user. Run the command as its owner";
+            text = " cannot be read: permission denied. Run the command as the file's owner";
         } else {
             text = " cannot be read: " + cause.getMessage();
         }
@@ -123,8 +123,8 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
     public OperatorNeededException exceedsHeap(long position, OutOfMemoryError cause) {
         long megabytes = Runtime.getRuntime().maxMemory() >> 20;
         return new OperatorNeededException(
-                "What follows byte " + position + " of " + path + " does not fit into Java's heap of " + megabytes
-                        + " MB. A command or a transaction needs up to five times its size. Give Java more, for example"
+                "Out of memory reading " + path + " at byte " + position + ", with a Java heap of " + megabytes
+                        + " MB. A command or a transaction needs up to five times its size. Increase the heap, for example"
                         + " with JDK_JAVA_OPTIONS=-Xmx" + 8 * megabytes + "m",
                 cause);
     }
@@ -153,7 +153,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
             return cursorBefore(position).read(position, into);
         } catch (EOFException e) {
             freeCursors();
-            throw new ZipException("the packed bytes end too early");
+            throw new ZipException("unexpected end of compressed data");
         } catch (ZipException e) {
             freeCursors();
             throw e;

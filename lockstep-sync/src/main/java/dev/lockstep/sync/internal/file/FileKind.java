@@ -8,17 +8,17 @@ import java.util.Map;
 /** Detects from its magic bytes whether a file is an RDB snapshot, an AOF file, or an unsupported format. */
 final class FileKind {
 
-    private static final String UNPACK_HINT = "; expected a plain file, or one packed by gzip. Unpack it first";
+    private static final String UNPACK_HINT = "; only uncompressed and gzip files are supported. Extract it first";
     private static final int TAR_MAGIC_OFFSET = 257;
 
     /** The first bytes of the files that people mistake for a server's. */
     private static final Map<String, String> ERRORS_BY_MAGIC = Map.of(
-            "VCS", "is a packed file of Valkey 9.2 or later. Have a server load it, and save it without that packing",
+            "VCS", "is a compressed RDB file of Valkey 9.2 or later. Load it into a server, and save it uncompressed",
             "PK\3\4", "is a zip archive" + UNPACK_HINT,
-            "BZh", "is packed by bzip2" + UNPACK_HINT,
-            "\u00fd7zXZ", "is packed by xz" + UNPACK_HINT,
-            "(\u00b5/\u00fd", "is packed by zstd" + UNPACK_HINT,
-            "\4\"M\30", "is packed by lz4" + UNPACK_HINT);
+            "BZh", "is compressed with bzip2" + UNPACK_HINT,
+            "\u00fd7zXZ", "is compressed with xz" + UNPACK_HINT,
+            "(\u00b5/\u00fd", "is compressed with zstd" + UNPACK_HINT,
+            "\4\"M\30", "is compressed with lz4" + UNPACK_HINT);
 
     private FileKind() {}
 
@@ -47,8 +47,8 @@ final class FileKind {
                 .orElse(
                         head.startsWith("ustar", TAR_MAGIC_OFFSET)
                                 ? "is a tar archive" + UNPACK_HINT
-                                : (head.isEmpty() ? "is empty" : "is no file of a server")
-                                        + "; expected REDIS or VALKEY at its beginning, or a command. Check the path");
+                                : (head.isEmpty() ? "is empty" : "is not an RDB or AOF file")
+                                        + "; expected it to start with REDIS, VALKEY or a command. Check the path");
         throw new OperatorNeededException(file.path() + " " + problem);
     }
 }

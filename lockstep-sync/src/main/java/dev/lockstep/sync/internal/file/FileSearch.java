@@ -35,14 +35,15 @@ public final class FileSearch {
         try {
             BasicFileAttributes attributes = Files.readAttributes(path, BasicFileAttributes.class);
             if (attributes.isOther()) {
-                throw new OperatorNeededException(path
-                        + " is a pipe or a device; expected a file, which can be read twice. Save its bytes first");
+                throw new OperatorNeededException(
+                        path
+                                + " is a pipe or a device; expected a regular file, since it is read twice. Save it to a file first");
             }
             List<ServerFiles> servers =
                     attributes.isDirectory() ? searchFolder(path, MAX_DEPTH) : List.of(fromFile(path));
             if (servers.isEmpty()) {
-                throw new OperatorNeededException(path + " has no file that ends with .rdb, .aof or .manifest."
-                        + " If the file has another name, name the file itself");
+                throw new OperatorNeededException(path + " contains no .rdb, .aof or .manifest file."
+                        + " If the file has another name, specify its full path");
             }
             return servers;
         } catch (IOException e) {
@@ -56,8 +57,9 @@ public final class FileSearch {
 
     private static ServerFiles fromFile(Path file) {
         if (hasSuffix(file, ".incr.aof")) {
-            throw new OperatorNeededException(file + " is an increment, which holds only the changes after its base."
-                    + " Name its folder, or its manifest");
+            throw new OperatorNeededException(
+                    file + " is an incremental AOF file, which is incomplete without its base file."
+                            + " Specify its directory or its manifest");
         }
         return hasSuffix(file, ".manifest") ? ServerFiles.ofManifest(file) : ServerFiles.ofFile(file);
     }
@@ -70,7 +72,7 @@ public final class FileSearch {
         List<Path> entries = list(folder);
         // This entry marks a Lockstep backup, whose subfolders must not be mistaken for separate servers.
         if (entries.contains(folder.resolve("lockstep-backup"))) {
-            throw new OperatorNeededException(folder + " is a backup. Name that folder itself");
+            throw new OperatorNeededException(folder + " is a Lockstep backup. Specify that directory itself");
         }
         List<Path> aofSources = new ArrayList<>(filesWithSuffix(entries, ".manifest"));
         List<Path> snapshots = aofSources.isEmpty() ? filesWithSuffix(entries, ".rdb") : List.of();
@@ -86,8 +88,8 @@ public final class FileSearch {
             aofSources.addAll(aofSources.isEmpty() ? legacyAofFiles : List.of());
         }
         if (!aofSources.isEmpty() && !snapshots.isEmpty()) {
-            warnings.accept(snapshots.get(0) + " is not loaded, because " + aofSources.get(0)
-                    + " is beside it. If the server ran without appendonly, name the snapshot itself");
+            warnings.accept(snapshots.get(0) + " is ignored, because " + aofSources.get(0)
+                    + " takes precedence. If the server ran without appendonly, specify the RDB file itself");
         }
         List<ServerFiles> servers = new ArrayList<>();
         for (Path file : aofSources.isEmpty() ? snapshots : aofSources) {

@@ -57,10 +57,10 @@ public record Manifest(List<Entry> entries) {
                 throw invalidLine(path, lineNumber, "is not of the form 'file NAME seq N type b|h|i'");
             }
             if (file.matches("(?s).*[/\\\\\\x00].*|\\.\\.?")) {
-                throw invalidLine(path, lineNumber, "has a path; expected the name of a file in the same folder");
+                throw invalidLine(path, lineNumber, "contains a path; expected a file name in the same directory");
             }
             if (files.contains(file) || (type.equals("b") && !entries.isEmpty() && entries.get(0).isBase)) {
-                throw invalidLine(path, lineNumber, "repeats a file, or names a second base");
+                throw invalidLine(path, lineNumber, "lists a file twice, or a second base file");
             }
             if (!type.equals("h")) { // history files have been replaced by an AOF rewrite
                 files.add(file);
@@ -69,7 +69,7 @@ public record Manifest(List<Entry> entries) {
         }
         if (entries.isEmpty()) {
             throw new OperatorNeededException(
-                    path + " names no file; expected a base or an increment. Take another copy of the folder");
+                    path + " lists no base or incremental AOF file. Use another copy of the directory");
         }
         return new Manifest(List.copyOf(entries));
     }
@@ -108,6 +108,6 @@ public record Manifest(List<Entry> entries) {
 
     private static OperatorNeededException invalidLine(Path path, int line, String problem) {
         return new OperatorNeededException(
-                "Line " + line + " of " + path + " " + problem + ". Correct it, or take another copy of the folder");
+                "Line " + line + " of " + path + " " + problem + ". Fix it, or use another copy of the directory");
     }
 }

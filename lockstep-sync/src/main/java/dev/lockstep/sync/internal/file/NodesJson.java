@@ -31,7 +31,8 @@ final class NodesJson {
             return describeMissingShards(
                     nodesFile, PRIMARY_ENTRY.matcher(text).results().toList(), servers);
         } catch (IOException e) {
-            return List.of(DataFile.unreadable(nodesFile, e).getMessage() + ". So a shard may be missing unnoticed");
+            return List.of(
+                    DataFile.unreadable(nodesFile, e).getMessage() + ". Cannot check whether all shards are present");
         }
     }
 
@@ -48,10 +49,10 @@ final class NodesJson {
         if (missing.size() <= renamedFiles) {
             return List.of();
         }
-        String advice = ". Take another copy of the folder";
+        String advice = ". Use another copy of the directory";
         if (renamedFiles > 0) {
             return List.of(nodesFile + " lists " + (servers.size() - renamedFiles + missing.size())
-                    + " shards, but its folder has the files of only " + servers.size() + advice);
+                    + " shards, but the directory has files for only " + servers.size() + advice);
         }
         return missing.stream()
                 .map(node ->

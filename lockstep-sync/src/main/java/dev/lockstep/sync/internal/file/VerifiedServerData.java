@@ -61,7 +61,7 @@ public final class VerifiedServerData implements AutoCloseable {
                 new FileVerifier(file, part, progress).run();
                 file.freeCursors();
             } catch (NoSuchFileException e) {
-                recordDamage(part, 0, "it is missing, although " + server.name() + " names it");
+                recordDamage(part, 0, "the file is missing, but is listed in " + server.name());
             } catch (IOException e) {
                 throw DataFile.readFailure(part.path(), e);
             }
@@ -159,7 +159,7 @@ public final class VerifiedServerData implements AutoCloseable {
                     verifyChecksum();
                 }
             } catch (ZipException e) {
-                recordDamage(part, intactEnd, "gzip says: " + e.getMessage());
+                recordDamage(part, intactEnd, "gzip error: " + e.getMessage());
             }
             files.add(new VerifiedFile(file, snapshotEnd, isSnapshotComplete, intactEnd));
         }
@@ -184,9 +184,9 @@ public final class VerifiedServerData implements AutoCloseable {
             if (server.slots() == null
                     && part.sha256() == null
                     && !splitter.facts().slotImports().isEmpty()) {
-                warnings.add(
-                        part.path()
-                                + " was saved while its server imported slots, and has only a part of their data. Save it again when the move has ended");
+                warnings.add(part.path()
+                        + " was saved during a slot import, and has only part of the data of those slots."
+                        + " Save it again after the migration has finished");
             }
         }
 
@@ -208,8 +208,8 @@ public final class VerifiedServerData implements AutoCloseable {
                     || !String.valueOf(part.path()).matches("(?is).*\\.rdb(\\.gz)?")) {
                 return false;
             }
-            warnings.add(part.path() + " has more bytes after its snapshot, which ends at byte " + intactEnd
-                    + ". They are ignored, as a server would ignore them");
+            warnings.add(part.path() + " has trailing data after the RDB, which ends at byte " + intactEnd
+                    + ". That data is ignored, as it is by Redis");
             return true;
         }
 
@@ -243,9 +243,10 @@ public final class VerifiedServerData implements AutoCloseable {
                 return;
             }
             if (stream.hasPartialUnit()) {
-                recordDamage(part, intactEnd, "it ends within a command or a transaction, as after a crash");
+                recordDamage(
+                        part, intactEnd, "the file ends in the middle of a command or transaction, as after a crash");
             } else if (part.length() != ServerFiles.Part.WHOLE && intactEnd < part.length()) {
-                recordDamage(part, intactEnd, "it ends there; expected " + part.length() + " bytes");
+                recordDamage(part, intactEnd, "the file is truncated; expected " + part.length() + " bytes");
             }
         }
 
@@ -255,8 +256,8 @@ public final class VerifiedServerData implements AutoCloseable {
                 recordDamage(
                         part,
                         intactEnd,
-                        "its SHA-256 is " + actual + ", and the manifest says " + part.sha256()
-                                + ", so any of its bytes may be wrong or missing");
+                        "its SHA-256 is " + actual + ", but the manifest lists " + part.sha256()
+                                + ", so any part of the file may be corrupt");
             }
         }
 

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerLink;
+import dev.lockstep.sync.internal.spool.Disk;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.sync.internal.spool.Spool;
@@ -297,7 +298,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     private Message describeWriteFailure(IOException e) {
         String cause = e.getClass() == IOException.class ? e.getMessage() : e.toString();
         long usedMegabytes = spool.usedBytes() >> 20;
-        long freeMegabytes = spool.folder().toFile().getUsableSpace() >> 20;
+        long freeMegabytes = Disk.freeBytes(spool.folder()) >> 20;
         return Message.of("sync.psync.spool-unwritable", cause, spool.folder(), usedMegabytes, freeMegabytes);
     }
 

@@ -71,7 +71,7 @@ public final class Generation {
     static Generation reopen(Path folder, Spool.Shared shared) throws IOException {
         SpoolRecord record = SpoolRecord.read(folder);
         if (record.snapshotBytes() == SpoolRecord.ARRIVING) {
-            throw new IOException("its snapshot had not arrived as a whole");
+            throw new IOException("the snapshot is incomplete");
         }
         StreamLog stream = StreamLog.reopen(folder, shared.segmentBytes(), shared.space());
         SnapshotFile snapshot = record.snapshotBytes() == SpoolRecord.NONE
@@ -192,7 +192,7 @@ public final class Generation {
     public void markSnapshotComplete() {
         SnapshotFile arrived = snapshot;
         if (arrived == null) {
-            throw new IllegalStateException("This stream began without a snapshot");
+            throw new IllegalStateException("This replication stream has no snapshot");
         }
         arrived.complete();
         shared.housekeeping().execute(() -> {
@@ -209,7 +209,10 @@ public final class Generation {
             } catch (ClosedChannelException e) {
                 // The copy has released the snapshot meanwhile, or has ended.
             } catch (IOException e) {
-                LOG.warn("The snapshot in {} will not outlast this process: {}", folder, e.toString());
+                LOG.warn(
+                        "Cannot persist the snapshot in {}, so it cannot be reused after a restart: {}",
+                        folder,
+                        e.toString());
             }
         });
     }
@@ -263,7 +266,7 @@ public final class Generation {
                 stream.delete();
                 Spool.remove(folder);
             } catch (IOException e) {
-                LOG.warn("{} could not be removed: {}", folder, e.toString());
+                LOG.warn("Cannot delete {}: {}", folder, e.toString());
             }
         });
     }

@@ -96,7 +96,7 @@ public final class KeyList implements AutoCloseable {
         try {
             while (into.hasRemaining() && file != null) {
                 if (file.read(into, from + into.position()) < 0) {
-                    throw new EOFException(path + " is cut short");
+                    throw new EOFException(path + " is truncated");
                 }
             }
         } catch (IOException e) {
@@ -145,7 +145,7 @@ public final class KeyList implements AutoCloseable {
     }
 
     private void discard(IOException cause) {
-        LOG.debug("{} is given up: {}", path, cause.toString());
+        LOG.debug("Discarding the key list {}: {}", path, cause.toString());
         close();
     }
 
@@ -158,7 +158,7 @@ public final class KeyList implements AutoCloseable {
                 file.close();
             }
         } catch (IOException e) {
-            LOG.warn("{} could not be removed: {}", path, e.toString());
+            LOG.warn("Cannot delete {}: {}", path, e.toString());
         }
         file = null;
         space.returnLoan(this);

@@ -69,20 +69,20 @@ final class SegmentReader {
     @Nullable
     String advance(long offset) throws IOException {
         if (!fill(StreamSegment.BLOCK_HEADER_BYTES)) {
-            return "a block is cut off";
+            return "truncated block";
         }
         int index = (int) (position - windowPosition);
         int length = window.getInt(index);
         int expectedChecksum = window.getInt(index + 4);
         if (length < 1 || length > StreamSegment.MAX_BLOCK_BYTES) {
-            return "a block claims to have " + length + " bytes";
+            return "invalid block length " + length;
         }
         if (!fill(StreamSegment.BLOCK_HEADER_BYTES + length)) {
-            return "a block is cut off";
+            return "truncated block";
         }
         index = (int) (position - windowPosition) + StreamSegment.BLOCK_HEADER_BYTES;
         if (StreamSegment.checksum(crc, scratch, offset, length, window.slice(index, length)) != expectedChecksum) {
-            return "the checksum of a block does not match";
+            return "block checksum mismatch";
         }
         blockOffset = offset;
         blockLength = length;

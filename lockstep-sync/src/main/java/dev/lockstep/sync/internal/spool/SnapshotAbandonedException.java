@@ -7,6 +7,6 @@ public final class SnapshotAbandonedException extends IOException {
     private static final long serialVersionUID = 1L;
 
     SnapshotAbandonedException(String reason) {
-        super("The snapshot was given up: " + reason);
+        super("The snapshot was discarded: " + reason);
     }
 }

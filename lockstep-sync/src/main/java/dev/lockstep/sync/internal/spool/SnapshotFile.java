@@ -59,7 +59,7 @@ public final class SnapshotFile implements SnapshotBytes {
     static SnapshotFile reopen(Path file, SpoolSpace space, long length) throws IOException {
         long size = Files.size(file);
         if (size != length) {
-            throw new IOException(file + " has " + size + " bytes instead of " + length);
+            throw new IOException(file + " has " + size + " bytes; expected " + length);
         }
         SnapshotFile snapshot = new SnapshotFile(file, space, FileChannel.open(file, StandardOpenOption.WRITE));
         snapshot.receivedBytes = size;
@@ -136,7 +136,7 @@ public final class SnapshotFile implements SnapshotBytes {
     @Override
     public int read(long position, ByteBuffer into) throws IOException, InterruptedException {
         if (!into.hasRemaining()) {
-            throw new IllegalArgumentException("There is no room to read into");
+            throw new IllegalArgumentException("The read buffer is full");
         }
         synchronized (this) {
             long neededBytes = position >= receivedBytes
@@ -163,7 +163,8 @@ public final class SnapshotFile implements SnapshotBytes {
                 int count = reader.read(into, position);
                 into.limit(limit);
                 if (count <= 0) {
-                    throw new IOException(file + " ends at " + position + " instead of " + receivedBytes);
+                    throw new IOException(
+                            file + " is truncated at byte " + position + "; expected " + receivedBytes + " bytes");
                 }
                 return count;
             } catch (ClosedChannelException e) {
@@ -176,7 +177,7 @@ public final class SnapshotFile implements SnapshotBytes {
     }
 
     void close() throws IOException {
-        abandon("its spool was closed");
+        abandon("the spool was closed");
         writeChannel.close();
         synchronized (readLock) {
             if (reader != null) {

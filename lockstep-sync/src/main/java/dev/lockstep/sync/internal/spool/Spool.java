@@ -80,8 +80,9 @@ public final class Spool implements AutoCloseable {
                     limits,
                     FolderLock.acquire(
                                     real.resolve(LOCK),
-                                    pid -> new OperatorNeededException("The spool " + real + " is in use by process "
-                                            + pid + ". End that one first, or name another folder."))
+                                    pid -> new OperatorNeededException(
+                                            "The spool directory " + real + " is in use by process " + pid
+                                                    + ". Stop that process, or use another directory."))
                             .writePid());
             try {
                 spool.recover();
@@ -92,8 +93,8 @@ public final class Spool implements AutoCloseable {
             }
         } catch (IOException e) {
             throw new OperatorNeededException(
-                    "The spool folder " + folder + " cannot be used: " + e
-                            + ". Check its permissions and free space, or name another one.",
+                    "Cannot use the spool directory " + folder + ": " + e
+                            + ". Check its permissions and free space, or use another directory.",
                     e);
         }
     }
@@ -129,7 +130,7 @@ public final class Spool implements AutoCloseable {
                     continue;
                 } catch (IOException e) {
                     shared.space().release(shared.space().usedBytes() - before);
-                    recoveryWarnings.add(candidate.getFileName() + " was given up: " + e.getMessage());
+                    recoveryWarnings.add("Discarded " + candidate.getFileName() + " from the spool: " + e.getMessage());
                 }
             }
             remove(candidate);
@@ -189,7 +190,7 @@ public final class Spool implements AutoCloseable {
         Generation before = current;
         if (before != null && !before.canContinue()) {
             current = null;
-            before.discard("the source began a new one before it had arrived as a whole");
+            before.discard("the source started another full resync before this one was complete");
         }
         lastGenerationNumber++;
         Generation next = Generation.create(
@@ -226,7 +227,7 @@ public final class Spool implements AutoCloseable {
             }
             lock.close();
         } catch (IOException e) {
-            throw new OperatorNeededException("The spool " + folder + " could not be closed: " + e, e);
+            throw new OperatorNeededException("Cannot close the spool directory " + folder + ": " + e, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

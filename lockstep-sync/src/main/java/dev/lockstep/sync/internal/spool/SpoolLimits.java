@@ -14,8 +14,8 @@ public record SpoolLimits(long maxBytes, int segmentBytes, long marginBytes) {
 
     public SpoolLimits {
         if (maxBytes < 1 || segmentBytes < 1) {
-            throw new IllegalArgumentException("A spool of " + maxBytes + " bytes in files of " + segmentBytes
-                    + "; expected more than none of both");
+            throw new IllegalArgumentException("The spool size and segment size must be positive, but were " + maxBytes
+                    + " and " + segmentBytes + " bytes");
         }
     }
 

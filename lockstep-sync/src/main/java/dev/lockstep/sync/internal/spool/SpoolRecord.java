@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.spool;
 
+import dev.lockstep.topology.internal.AtomicRename;
 import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -7,7 +8,6 @@ import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.security.SecureRandom;
 import java.util.ArrayList;
@@ -108,12 +108,8 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
             }
             channel.force(true);
         }
-        Files.move(draft, folder.resolve(FILE), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
-        if (OwnerOnly.isPosix(folder)) { // Windows cannot open a folder
-            try (FileChannel directory = FileChannel.open(folder, StandardOpenOption.READ)) {
-                directory.force(true); // makes the rename durable
-            }
-        }
+        AtomicRename.rename(draft, folder.resolve(FILE));
+        Disk.forceDirectory(folder);
     }
 
     /** Reads the record in a folder; throws if it is missing or damaged. */
@@ -122,10 +118,11 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
         String text = Files.readString(file, StandardCharsets.US_ASCII);
         int sum = text.lastIndexOf("crc32c ");
         if (!text.startsWith(FORMAT + "\n")) {
-            throw new IOException(file + " does not begin with '" + FORMAT + "'; another version has written it");
+            throw new IOException(
+                    file + " does not begin with '" + FORMAT + "'; it was written by another version of Lockstep");
         }
         if (sum < 0 || !text.substring(sum).equals("crc32c " + checksum(text.substring(0, sum)) + "\n")) {
-            throw new IOException(file + " is damaged: its checksum does not match");
+            throw new IOException(file + " is corrupt: checksum mismatch");
         }
         List<Section> lineage = new ArrayList<>();
         StreamStart origin = new StreamStart("", 0, 0);
@@ -139,11 +136,11 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
                 case "snapshot" -> snapshotBytes = Long.parseLong(words[1]);
                 case "id" -> id = words[1];
                 case "history" -> lineage.add(new Section(words[1], Long.parseLong(words[2])));
-                default -> throw new IOException(file + " speaks of '" + words[0] + "', which is not known here");
+                default -> throw new IOException(file + " has an unknown entry '" + words[0] + "'");
             }
         }
         if (lineage.isEmpty()) {
-            throw new IOException(file + " names no history");
+            throw new IOException(file + " has no replication ID");
         }
         return new SpoolRecord(origin, snapshotBytes, id, lineage);
     }

@@ -74,7 +74,7 @@ final class StreamLog implements StreamBytes {
                     .toList();
         }
         if (starts.isEmpty()) {
-            throw new IOException(folder + " has no file of a stream");
+            throw new IOException(folder + " has no segment of the replication stream");
         }
         for (int i = 0; i + 1 < starts.size(); i++) {
             log.segments.add(StreamSegment.openSealed(folder, starts.get(i), starts.get(i + 1)));
@@ -124,7 +124,7 @@ final class StreamLog implements StreamBytes {
 
     private synchronized void checkOpen() throws IOException {
         if (closed) {
-            throw new IOException("The stream was closed");
+            throw new IOException("The spooled replication stream is closed");
         }
     }
 
@@ -171,7 +171,7 @@ final class StreamLog implements StreamBytes {
     @Override
     public int read(long offset, ByteBuffer into, long waitNanos) throws IOException, InterruptedException {
         if (!into.hasRemaining()) {
-            throw new IllegalArgumentException("There is no room to read into");
+            throw new IllegalArgumentException("The read buffer is full");
         }
         if (!awaitByte(offset, waitNanos)) {
             return 0;
@@ -192,7 +192,7 @@ final class StreamLog implements StreamBytes {
     /** Waits until the byte after an offset has arrived. */
     private synchronized boolean awaitByte(long offset, long waitNanos) throws IOException, InterruptedException {
         if (offset > end) {
-            throw new IOException("The stream is known up to offset " + end + ", and was to be read from " + offset);
+            throw new IOException("Cannot read offset " + offset + ": the spooled stream ends at offset " + end);
         }
         if (offset == end && !closed && waitNanos > 0) {
             waitingReaders++;
@@ -204,7 +204,7 @@ final class StreamLog implements StreamBytes {
         }
         checkOpen();
         if (offset < start) {
-            throw new IOException("The stream is kept from offset " + start + " on, and was to be read from " + offset);
+            throw new IOException("Cannot read offset " + offset + ": the spooled stream starts at offset " + start);
         }
         return offset < end;
     }
@@ -239,8 +239,8 @@ final class StreamLog implements StreamBytes {
         do {
             String damage = current.advance(nextBlockOffset);
             if (damage != null) {
-                throw new IOException(current.segment.file + " is damaged at offset " + nextBlockOffset + ": " + damage
-                        + ". The source has to send the rest again: remove the spool and start a new full copy");
+                throw new IOException(current.segment.file + " is corrupt at offset " + nextBlockOffset + ": " + damage
+                        + ". Delete the spool directory, and start a new full copy");
             }
             nextBlockOffset += current.length();
         } while (!current.has(offset));
@@ -253,7 +253,7 @@ final class StreamLog implements StreamBytes {
                 return segments.get(i);
             }
         }
-        throw new IOException("The stream is kept from offset " + start + " on, and was to be read from " + offset);
+        throw new IOException("Cannot read offset " + offset + ": the spooled stream starts at offset " + start);
     }
 
     private void closeReader() throws IOException {

@@ -94,8 +94,8 @@ final class StreamSegment {
                 long position = reader.position();
                 String damage = reader.advance(offset);
                 if (damage != null) {
-                    warning = file.getFileName() + ": from offset " + offset + " on, " + (fileSize - position)
-                            + " bytes were given up: " + damage;
+                    warning = "Truncated " + file.getFileName() + " at offset " + offset + ", discarding "
+                            + (fileSize - position) + (fileSize - position == 1 ? " byte: " : " bytes: ") + damage;
                     break;
                 }
                 offset += reader.length();

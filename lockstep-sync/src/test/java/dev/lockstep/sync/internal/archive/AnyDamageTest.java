@@ -18,12 +18,15 @@ import java.util.Random;
 import java.util.Set;
 import java.util.function.Function;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Whatever happens to one file of a backup: verify finds it or it does no harm, and no restore brings other data than the moment's. */
 @Tag("long")
+@DisabledOnOs(value = OS.WINDOWS, disabledReason = "Requires Linux or macOS: uploads with sh")
 class AnyDamageTest {
     private static final long SEED = Long.getLong("lockstep.backup.seed", 1);
     private static final int PLACES = Integer.getInteger("lockstep.backup.places", 1);

@@ -252,7 +252,7 @@ public final class MadeBackup implements AutoCloseable {
     public static List<Path> files(Path folder, String regex) throws IOException {
         try (Stream<Path> all = Files.walk(folder)) {
             return all.filter(Files::isRegularFile)
-                    .filter(file -> folder.relativize(file).toString().matches(regex))
+                    .filter(file -> PrivateFiles.relativeName(folder, file).matches(regex))
                     .sorted()
                     .toList();
         }

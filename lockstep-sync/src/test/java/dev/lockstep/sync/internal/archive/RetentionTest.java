@@ -17,6 +17,8 @@ import java.util.Map;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What made folders keep. */
@@ -104,6 +106,7 @@ class RetentionTest {
     }
 
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "Requires Linux or macOS: user IDs")
     void whatRootMakesBelongsToTheOwnerOfTheFolder() throws Exception {
         Assumptions.assumeTrue(
                 Files.getAttribute(folder, "unix:uid").equals(0), "only root can make files for another user");

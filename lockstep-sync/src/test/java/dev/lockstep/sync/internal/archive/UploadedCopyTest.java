@@ -13,11 +13,15 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a copy has that gets the closed files of made folders, and never deletes one. */
+@DisabledOnOs(value = OS.WINDOWS, disabledReason = "Requires Linux or macOS: uploads with sh")
 class UploadedCopyTest {
     private static final Instant START = MadeBackup.START;
 
@@ -96,6 +100,7 @@ class UploadedCopyTest {
     }
 
     @Test
+    @EnabledOnOs(value = OS.LINUX, disabledReason = "Requires Linux: the timeout command")
     void aProgramThatOutlastsTheLagIsWarnedOf() throws Exception {
         Path folder = temp.resolve("backup");
         Path warned = temp.resolve("warned");

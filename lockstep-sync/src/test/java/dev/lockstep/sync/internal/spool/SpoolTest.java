@@ -17,6 +17,8 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What a spool holds, what it finds of that when it is opened again, and which process may use it. */
@@ -139,7 +141,7 @@ class SpoolTest {
                     .singleElement()
                     .asString()
                     .contains("generation-000002")
-                    .contains("had not arrived");
+                    .contains("is incomplete");
             assertThat(spool.usedBytes()).isEqualTo(5 + 8 + 6);
             assertThat(copy(spool, NEW, "new").origin().replicationId()).isEqualTo(NEW);
         }
@@ -155,7 +157,7 @@ class SpoolTest {
             Generation partial = spool.beginCopy(OLD, 1);
             Generation whole = copy(spool, OLD, "whole");
             assertThatThrownBy(() -> snapshot(partial).read(0, ByteBuffer.allocate(1)))
-                    .hasMessageContaining("was given up");
+                    .hasMessageContaining("was discarded");
             Generation next = copy(spool, NEW, "next");
             assertThat(read(snapshot(whole))).isEqualTo("whole");
             assertThat(spool.current()).isSameAs(next);
@@ -233,7 +235,7 @@ class SpoolTest {
         }
         try (Spool spool = Spool.open(folder, LIMITS)) {
             assertThat(spool.current()).isNull();
-            assertThat(spool.recoveryWarnings()).singleElement().asString().contains("damaged");
+            assertThat(spool.recoveryWarnings()).singleElement().asString().contains("corrupt");
         }
     }
 
@@ -303,6 +305,7 @@ class SpoolTest {
     }
 
     @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "Requires Linux or macOS: POSIX file modes")
     void onlyItsOwnerCanReadIt() throws IOException {
         Path created = folder.resolve("spool");
         try (Spool spool = Spool.open(created.resolve("shard"), LIMITS)) {

@@ -152,9 +152,9 @@ class StreamLogTest {
         assertThat(space.usedBytes()).isEqualTo(sizes(files()));
         assertThat(read(log, start, 1000)).isEqualTo(expected(start, START + 10_000));
         assertThatThrownBy(() -> log.read(start - 1, ByteBuffer.allocate(1), 0))
-                .hasMessageContaining("kept from offset " + start);
+                .hasMessageContaining("starts at offset " + start);
         assertThatThrownBy(() -> log.read(log.end() + 1, ByteBuffer.allocate(1), 0))
-                .hasMessageContaining("known up to offset");
+                .hasMessageContaining("ends at offset");
         log.release(Long.MAX_VALUE);
         assertThat(files()).hasSize(1);
         append(log, 10_000, 100);
@@ -222,7 +222,7 @@ class StreamLogTest {
         assertThat(again.end()).isEqualTo(START + 5000);
         assertThatThrownBy(() -> read(again, START, 1000))
                 .isInstanceOf(IOException.class)
-                .hasMessageContaining("damaged at offset")
+                .hasMessageContaining("corrupt at offset")
                 .hasMessageContaining("checksum");
         assertThat(read(again, StreamSegment.startOf(files().get(2)), 1000))
                 .isNotEmpty(); // the log can continue after it
@@ -239,7 +239,7 @@ class StreamLogTest {
         StreamLog again = StreamLog.reopen(folder, SEGMENT, new SpoolSpace(1 << 20));
         assertThatThrownBy(() -> read(again, START, 1000))
                 .isInstanceOf(IOException.class)
-                .hasMessageContaining("is damaged at offset");
+                .hasMessageContaining("is corrupt at offset");
     }
 
     @Test

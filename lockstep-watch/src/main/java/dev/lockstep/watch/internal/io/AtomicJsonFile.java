@@ -1,15 +1,14 @@
 package dev.lockstep.watch.internal.io;
 
-import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardOpenOption.CREATE;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import dev.lockstep.topology.internal.AtomicRename;
 import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import tools.jackson.core.StreamWriteFeature;
 import tools.jackson.core.exc.JacksonIOException;
@@ -21,7 +20,7 @@ public final class AtomicJsonFile {
 
     /** Writes the JSON as a stream, since that of a large cluster has megabytes. */
     public static void replace(Path file, Object content) throws IOException {
-        Path temporary = Path.of(file + ".part");
+        Path temporary = file.resolveSibling(file.getFileName() + ".part");
         try (FileChannel out = OwnerOnly.open(temporary, CREATE, WRITE, TRUNCATE_EXISTING)) {
             Json.MAPPER
                     .writer()
@@ -31,6 +30,6 @@ public final class AtomicJsonFile {
         } catch (JacksonIOException e) {
             throw e.getCause();
         }
-        Files.move(temporary, file, ATOMIC_MOVE);
+        AtomicRename.rename(temporary, file);
     }
 }
