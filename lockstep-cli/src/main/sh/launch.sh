@@ -67,7 +67,7 @@ archive_classes() {
 
 # launch NAME JAR ARGUMENT...: becomes the JVM, so that a signal to this process is a signal to the JVM. The help shows NAME.
 launch() {
-  local typed=$1 jar=$2 archive=${2%/*}/classes.jsa terminals options for_data small
+  local typed=$1 jar=$2 archive=${2%/*}/classes.jsa terminals size options for_data small
   shift 2
   # In a locale that knows only ASCII, as under cron, Java would read question marks for all other letters of names and patterns.
   case $(locale charmap 2>/dev/null) in
@@ -78,6 +78,10 @@ launch() {
   if [ -t 1 ]; then terminals=$terminals,1; fi
   if [ -t 2 ]; then terminals=$terminals,2; fi
   options=(-Dlockstep.command="$typed" -Dlockstep.terminals="$terminals" "${without_jfr[@]}")
+  if [ -t 1 ] && [ "${1:-}" = doctor ]; then
+    size=$(stty size 2>/dev/null </dev/tty) || size=
+    options+=(-Dlockstep.columns="${size#* }")
+  fi
   # Another Java than the one that wrote the archive starts without it, and would log that as an error.
   options+=(-Xshare:auto -Xlog:disable '-Xlog:all=error,cds*=off:stderr')
   if [ -f "$archive" ]; then options+=(-XX:SharedArchiveFile="$archive"); fi

@@ -74,7 +74,7 @@ class PasteTest {
         List<String> cure = given.cure("settings-differ").lines().toList();
         assertThat(pasted(given)).containsExactly("2 CONFIG SET timeout 9");
         assertThat(cure)
-                .filteredOn(line -> line.contains("REWRITE"))
+                .filteredOn(line -> line.contains("redis-cli") && line.contains("REWRITE"))
                 .containsExactly(cure.get(cure.size() - 1))
                 .allMatch(line -> ShellText.isDecision(line) && line.startsWith("# eval until "));
         assertThat(cure.get(cure.size() - 2)).contains("10.0.0.2:6379", "requirepass", "does not start");

@@ -15,7 +15,7 @@ class CacheSpecTest {
         CacheSpec<String> always = SPEC.refreshAhead(Duration.ofMinutes(54));
         assertThatThrownBy(always::validate)
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContainingAll("refreshAhead is PT54M", "expiry PT1H");
+                .hasMessageContainingAll("refreshAhead (PT54M)", "expiry (PT1H)");
         assertThatCode(always.expiry(Duration.ofHours(2))::validate).doesNotThrowAnyException();
 
         CacheSpec<String> slow = SPEC.near(100, Duration.ofMillis(51));

@@ -33,7 +33,11 @@ public final class Message implements Serializable {
     /** No text. Lists leave it out. */
     public static final Message EMPTY = verbatim("");
 
-    /** How the parts of a list are joined. */
+    /**
+     * How the parts of a list are joined.
+     *
+     * @hidden
+     */
     public enum Separator {
         NONE,
         SPACE,
@@ -48,7 +52,11 @@ public final class Message implements Serializable {
         private final String id = "topology.separator." + name().toLowerCase(Locale.ROOT);
     }
 
-    /** An exception whose message can be translated. */
+    /**
+     * An exception whose message can be translated.
+     *
+     * @hidden
+     */
     public interface Carrier {
         /** What {@code getMessage()} returns in English; null if it is only known as text. */
         @Nullable

@@ -40,8 +40,8 @@ import picocli.CommandLine.Parameters;
             "If the servers announce addresses that you cannot reach, map them with comma-separated pairs:",
             "  redis-cluster://host:7000?addressTranslation=10.0.0.5:6379=localhost:7001",
             "",
-            "A password in the URI is visible in the process list. Set REDISCLI_AUTH (REDIS_SENTINEL_PASSWORD for"
-                    + " sentinels) instead, or use password files:",
+            "A password in the URI is visible in the process list. Set REDISCLI_AUTH instead, and"
+                    + " REDIS_SENTINEL_PASSWORD for sentinels. Or use password files:",
             "  redis-sentinel://host?passwordFile=FILE&sentinelPasswordFile=FILE#mymaster",
             "",
             "Examples:",

@@ -89,7 +89,7 @@ class PasswordOptionsTest {
                 parse("--sentinel-password-file", file("rw-------", "first ").toString());
         assertThatThrownBy(() -> secrets.sentinelPassword(output))
                 .hasMessageContaining("--sentinel-password-file")
-                .hasMessageContaining("give it with --sentinel-password");
+                .hasMessageContaining("specify the password with --sentinel-password");
     }
 
     @Test

@@ -173,15 +173,15 @@ class StatusTextTest {
         assertThat(StatusText.lines(status)).map(AttributedString::toString).containsExactly("""
                 redis-sentinel://10.0.0.9:26379#缓存  at 2026-11-22T12:00:00.123456Z
 
-                缓存     ADDRESS        STATE          LAG    ACKED  LINK  SERVER
-                primary  10.0.0.1:6379  up                                 redis 7.0.15
-                replica  10.0.0.2:6379  up            67 B  0 s ago  up    redis 7.0.15
-                replica  10.0.0.3:6379  down             -        -        -
-                replica  10.0.0.4:6379  says primary     -        -        redis 7.0.15
-                replica  10.0.0.5:6379  ?                -        -        -
+                缓存     ADDRESS        STATE             LAG    ACKED  LINK  SERVER
+                primary  10.0.0.1:6379  up                                    redis 7.0.15
+                replica  10.0.0.2:6379  up               67 B  0 s ago  up    redis 7.0.15
+                replica  10.0.0.3:6379  down                -        -        -
+                replica  10.0.0.4:6379  reports primary     -        -        redis 7.0.15
+                replica  10.0.0.5:6379  ?                   -        -        -
 
-                SENTINEL        STATE  NAMES          EPOCH  REPLICAS  OTHERS  FLAGS
-                10.0.0.9:26379  up     10.0.0.1:6379      4         3       2  master,s_down
+                SENTINEL        STATE  PRIMARY        EPOCH  REPLICAS  PEERS  FLAGS
+                10.0.0.9:26379  up     10.0.0.1:6379      4         3      2  master,s_down
                 """.split("\n"));
     }
 
@@ -318,6 +318,7 @@ class StatusTextTest {
                 16,379 of 16,384 slots are covered
                 ERROR: no shard owns slots 100-102
                 WARNING: no primary answers of it
+                  Restart the primary
                 For risks and fixes, run lockstep doctor
 
                 SHARD       ADDRESS        STATE  LAG    ACKED  LINK  SERVER

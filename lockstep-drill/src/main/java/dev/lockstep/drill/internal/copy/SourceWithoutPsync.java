@@ -54,9 +54,9 @@ record SourceWithoutPsync(Changes changes, boolean commandsRenamed, boolean allo
      */
     CopyResult.Judged checkChangeDetection(List<String> reports) {
         String expected = switch (changes) {
-            case TRACKING -> "CLIENT TRACKING tells";
-            case EVENTS -> "Keyspace events tell";
-            case NONE -> "Nothing tells";
+            case TRACKING -> "detected with CLIENT TRACKING";
+            case EVENTS -> "detected with keyspace events";
+            case NONE -> "cannot be detected";
         };
         String mechanism = switch (changes) {
             case TRACKING -> "told by CLIENT TRACKING";

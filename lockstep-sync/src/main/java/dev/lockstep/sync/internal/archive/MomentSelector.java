@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.LossCandidate;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
@@ -210,8 +211,8 @@ public final class MomentSelector {
         return Stream.concat(pinned.stream(), timeline.periodicSegments().stream())
                 .filter(hasFarMoreKeys)
                 .reduce((chosen, later) -> pinned.filter(chosen::equals).orElse(later))
-                .map(segment -> "The key count of the latest restore point is only "
-                        + RecordedIncident.formatCount(latest.keyCount()) + ", while the restore point "
+                .map(segment -> "The latest restore point has only "
+                        + CountText.of(latest.keyCount(), "key") + ", while the restore point "
                         + (segment.file().name().isEmpty()
                                 ? segment.last().time()
                                 : segment.file().name())

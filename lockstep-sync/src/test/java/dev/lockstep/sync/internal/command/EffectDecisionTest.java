@@ -171,7 +171,7 @@ class EffectDecisionTest {
                 .startsWith("refused: MOVE writes to database 16, but the target has only 16 databases");
         assertThat(text(decide("SWAPDB 0 1", SHARDED))).startsWith("refused: SWAPDB");
         assertThat(text(decide("MOVE k 1", SHARDED))).startsWith("refused: MOVE writes to database 1");
-        assertThat(text(decide("COPY k k DB 1", SHARDED))).startsWith("refused: COPY to database 1");
+        assertThat(text(decide("COPY k k DB 1", SHARDED))).startsWith("refused: COPY writes to database 1");
         assertThat(text(decide("COPY a b DB 1", SHARDED))).startsWith("refused: COPY to another database");
         TargetCapabilities both = new TargetCapabilities(true, 16);
         assertThat(text(decide("MOVE k 1", both))).isEqualTo("MOVE k 1");
