@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import picocli.CommandLine;
 import picocli.CommandLine.Help;
 import picocli.CommandLine.Help.Column;
@@ -19,6 +20,7 @@ import picocli.CommandLine.Help.TextTable;
 import picocli.CommandLine.IHelpSectionRenderer;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Model.UsageMessageSpec;
 
 /** Prints the commands and options of the help under the headings of {@link HelpGroup}. It does not affect parsing. */
 final class HelpLayout {
@@ -87,17 +89,20 @@ final class HelpLayout {
                 options, help.createDefaultLayout(), help.createDefaultOptionSort(), help.parameterLabelRenderer());
     }
 
-    /** Wraps the prose but not the examples, which a long path to the command would break in the middle of a URI. */
+    /** Wraps the prose but not the indented lines: a long path to the command would break an example in the middle of a URI. */
     private static String footer(Help help) {
-        CommandSpec command = help.commandSpec();
-        String program = command.root().name() + " ";
+        UsageMessageSpec usage = help.commandSpec().usageMessage();
+        Pattern fittingLine = Pattern.compile("(.{1," + usage.width() + "}|\\S+)(?: |$)");
         StringBuilder text = new StringBuilder();
-        for (String line : command.usageMessage().footer()) {
-            if (line.startsWith("  ") && line.contains(program)) {
-                text.append(line).append(System.lineSeparator());
-            } else {
-                Help.join(help.ansi(), command.usageMessage().width(), false, new String[] {line}, text);
-            }
+        for (String paragraph : usage.footer()) {
+            List<String> lines = paragraph.isEmpty() || paragraph.startsWith("  ")
+                    ? List.of(paragraph)
+                    : fittingLine
+                            .matcher(paragraph)
+                            .results()
+                            .map(line -> line.group(1))
+                            .toList();
+            lines.forEach(line -> text.append(line).append(System.lineSeparator()));
         }
         return text.toString();
     }

@@ -81,4 +81,13 @@ class HelpLayoutTest {
             assertThat(page).doesNotContain(group.heading().replace("-", "\\-") + ":");
         }
     }
+
+    @ParameterizedTest
+    @MethodSource("commands")
+    void noWordOfTheFooterIsBroken(String name) {
+        String footer =
+                String.join(" ", command(name).getCommandSpec().usageMessage().footer());
+        assertThat(Run.of(name, "--help").out().replaceAll("\\s+", " "))
+                .contains(footer.replaceAll("\\s+", " ").strip());
+    }
 }

@@ -54,26 +54,23 @@ class UsageTest {
         assertThat(run.code()).isZero();
         assertThat(run.out()).isEqualTo("""
                 Usage: lockstep status [OPTIONS] URI
-                Shows the primaries, how far behind each replica is, what the sentinels say,
-                and what is wrong.
-                For a Redis Cluster it also shows which slots each primary has.
+                Shows the primaries, replication lag, sentinels and current problems.
+                For a Redis Cluster, also shows the slots of each primary.
 
                 Arguments:
-                      URI                 The deployment, best in quotes.
+                      URI                 The deployment. Quote the URI.
 
                 Common options:
-                  -w, --watch[=TIME]      Repeat until Ctrl-C, every second or at the given
-                                            interval, such as 500ms.
+                  -w, --watch[=TIME]      Refresh until Ctrl-C, at this interval. Default: 1s.
                       --json              Print one JSON object. With --watch, print one per
                                             line.
-                      --fail-on=LEVEL     For monitoring: end with exit code 3 if something is
-                                            wrong. With error, only if calls fail or no
-                                            failover is possible; with warn also for smaller
-                                            faults, such as a dead replica.
+                      --fail-on=LEVEL     Exit with 3 if a problem has at least this severity:
+                                            error (commands fail, or no failover is possible)
+                                            or warn (such as a replica that is down).
 
                 Backup checks:
-                      --backup=FOLDER     Also show the last sound moment of this backup, and
-                                            warn if it is old or there is none.
+                      --backup=DIR        Also check that this backup has a recent restore
+                                            point.
                       --backup-age=TIME   Maximum age of the most recent restore point of each
                                             backup. Default: 10m.
 
@@ -85,21 +82,21 @@ class UsageTest {
                       --verbose           Log progress to stderr.
                       --debug             Log details and stack traces to stderr.
 
-                The URI of a deployment is one of these:
+                URI syntax:
+                  host:6379
                   redis://host:6379
                   redis-sentinel://host:26379,host:26379#mymaster
                   redis-cluster://host:7000,host:7001
-                For TLS write rediss instead of redis. If only the sentinels or only the data
-                nodes use TLS, add sentinelTls=yes or sentinelTls=no as below. You can also
-                write valkey instead of redis.
+                For TLS, use rediss instead of redis. If only the sentinels or only the data
+                nodes use TLS, add the parameter sentinelTls=yes or sentinelTls=no. valkey is an
+                alias for redis.
 
-                If the servers name each other by addresses that you cannot reach, translate
-                these, with a comma before each further pair:
+                If the servers announce addresses that you cannot reach, map them with
+                comma-separated pairs:
                   redis-cluster://host:7000?addressTranslation=10.0.0.5:6379=localhost:7001
 
-                Other users can see a password in the URI in the process list. Set
-                REDISCLI_AUTH (for sentinels REDIS_SENTINEL_PASSWORD) instead, or name a file
-                that has it:
+                A password in the URI is visible in the process list. Set REDISCLI_AUTH instead,
+                and REDIS_SENTINEL_PASSWORD for sentinels. Or use password files:
                   redis-sentinel://host?passwordFile=FILE&sentinelPasswordFile=FILE#mymaster
 
                 Examples:

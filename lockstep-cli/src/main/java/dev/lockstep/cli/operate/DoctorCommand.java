@@ -31,7 +31,7 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "doctor",
         description = {
-            "Check for problems that could lose data, serve stale data or block a failover.",
+            "Checks for problems that could lose data, serve stale data or block a failover.",
             "Read-only; takes a few seconds. Each finding shows the problem, the risk and the fix."
         },
         footer = {

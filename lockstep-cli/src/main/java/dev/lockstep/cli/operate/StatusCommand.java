@@ -24,8 +24,8 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "status",
         description = {
-            "Show the primaries, replication lag, sentinels and current problems.",
-            "For a Redis Cluster, also show the slots of each primary."
+            "Shows the primaries, replication lag, sentinels and current problems.",
+            "For a Redis Cluster, also shows the slots of each primary."
         },
         footer = {
             "",
