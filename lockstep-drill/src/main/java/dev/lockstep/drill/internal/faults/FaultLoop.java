@@ -261,7 +261,7 @@ public final class FaultLoop {
                 iterator.remove();
                 settledWindows.add(
                         window(fault, context.nanoClock().getAsLong())); // a restart may have delayed this tick
-                progressLog.accept("recovered from: " + describe(fault));
+                progressLog.accept("recovered (" + describe(fault) + ")");
             }
         }
     }
