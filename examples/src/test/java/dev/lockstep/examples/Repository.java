@@ -41,6 +41,13 @@ final class Repository {
                 .toList();
     }
 
+    /** Every file of English message templates in the main code. */
+    static List<Path> englishBundles() {
+        return files("messages.properties").stream()
+                .filter(file -> file.toString().contains("/src/main/"))
+                .toList();
+    }
+
     static List<Path> sources() {
         return files(".java");
     }

@@ -27,11 +27,12 @@ class TroubleshootingTest {
                 .flatMap(row -> CODE.matcher(row.split("\\|", -1)[1]).results())
                 .map(code -> code.group(1))
                 .toList();
-        List<String> sources = Repository.mainSources().stream()
-                .map(TroubleshootingTest::strings)
+        List<String> sources = Stream.concat(
+                        Repository.mainSources().stream().map(TroubleshootingTest::strings),
+                        Repository.englishBundles().stream().flatMap(TroubleshootingTest::templates))
                 .toList();
 
-        assertThat(messages).contains("Cannot find a primary for", "An alarm was not delivered to");
+        assertThat(messages).contains("Cannot find a primary for", "Cannot deliver an alarm to");
         assertThat(messages)
                 .filteredOn(message -> sources.stream().noneMatch(source -> says(source, message)))
                 .as("messages that no source file has")
@@ -42,6 +43,14 @@ class TroubleshootingTest {
     private static String strings(Path file) {
         String source = CONCATENATION.matcher(Repository.read(file)).replaceAll("");
         return STRING.matcher(source).results().map(MatchResult::group).collect(Collectors.joining());
+    }
+
+    /** Each template by itself, so that the parts of a quoted message cannot come from all over a module. */
+    private static Stream<String> templates(Path bundle) {
+        return Repository.read(bundle)
+                .lines()
+                .filter(line -> !line.startsWith("#"))
+                .map(line -> line.substring(line.indexOf('=') + 1));
     }
 
     /** The page writes … for the parts that vary. */
