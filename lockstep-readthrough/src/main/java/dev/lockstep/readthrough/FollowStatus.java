@@ -47,7 +47,7 @@ public record FollowStatus(
     public String toString() {
         return (isProven
                         ? "confirmed in sync " + proofAge.toMillis() + " ms ago"
-                        : "no confirmation from a follower for" + proofAge.toSeconds() + " s, so values expire")
+                        : "no confirmation from a follower for " + proofAge.toSeconds() + " s, so values expire")
                 + ", bound " + bound.toMillis() + " ms, "
                 + (isFollower ? "this process reads the change log" : "this process does not read the change log")
                 + (lastEmptying == null ? "" : "; last cleared by " + lastEmptying)
