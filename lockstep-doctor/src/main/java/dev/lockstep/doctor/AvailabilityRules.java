@@ -97,9 +97,9 @@ final class AvailabilityRules {
         FixText fixes = facts.shards().stream()
                 .flatMap(shard -> OutageFixes.forOutage(facts, shard).stream())
                 .collect(FixText.joining());
-        // The discovery error lists every server, which an ordinary failover does not call for.
+        // The discovery error lists every server, and guesses at what the forecast knows.
         Message problem = facts.shards().stream()
-                .filter(shard -> FailoverForecast.isExpected(facts, shard))
+                .filter(shard -> shard.primary() != null && FailoverForecast.of(facts, shard).isPresent())
                 .findFirst()
                 .map(shard -> NoPrimary.describe(shard.shard(), facts.isCluster()))
                 .orElse(facts.discoveryError());

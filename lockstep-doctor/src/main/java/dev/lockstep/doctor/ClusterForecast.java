@@ -67,9 +67,12 @@ final class ClusterForecast {
                 .count();
         if (2 * up <= voters.size()) {
             return Optional.of(FailoverForecast.impossible(
-                    Message.of("doctor.failover.cluster.no-majority", voters.size() - up, voters.size())));
+                    Message.of("doctor.failover.cluster.no-majority", up, voters.size())));
         }
-        return FailoverForecast.withoutCandidate(shard).or(() -> Optional.of(timed(shard, observers)));
+        boolean noneHasSynced = shard.replicas().stream()
+                .filter(replica -> replica.node().reachable())
+                .allMatch(replica -> replica.hasNeverSynced() && !replica.settings().is("cluster-replica-validity-factor", "0"));
+        return FailoverForecast.withoutCandidate(shard).or(() -> Optional.of(noneHasSynced ? FailoverForecast.impossible(Message.of("doctor.failover.cluster.never-synced")) : timed(shard, observers)));
     }
 
     private static FailoverForecast timed(ShardServers shard, List<Observer> observers) {
@@ -87,7 +90,7 @@ final class ClusterForecast {
         long detectionMillis = delays.length == 0 ? 0 : delays[delays.length / 2];
         // Gossip may take half a timeout to collect that majority.
         if (-detectionMillis > FailoverForecast.OVERDUE_MILLIS + timeoutMillis / 2) {
-            return FailoverForecast.overdue(-detectionMillis);
+            return FailoverForecast.overdue(-detectionMillis, Message.EMPTY);
         }
         if (observers.stream().anyMatch(each -> each.line.flags().contains("fail"))) {
             return FailoverForecast.expected(Message.of("doctor.failover.cluster.in-progress"));

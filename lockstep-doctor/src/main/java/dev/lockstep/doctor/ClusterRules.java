@@ -1,5 +1,9 @@
 package dev.lockstep.doctor;
 
+import java.util.stream.Stream;
+import java.util.stream.Collectors;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.NodeAddress;
 import static dev.lockstep.doctor.Query.CLUSTER_INFO;
 import static dev.lockstep.doctor.Query.CLUSTER_NODES;
 import static dev.lockstep.doctor.Query.SETTINGS;
@@ -26,7 +30,9 @@ final class ClusterRules {
 
     static final String SLOT_MIGRATION = "slot-migration";
 
-    private static final int MIN_PRIMARIES = 3;
+    static final String NODE_FAILED = "node-failed";
+
+ private static final int MIN_PRIMARIES = 3;
     private static final long MIN_NODE_TIMEOUT_MILLIS = 500;
     private static final long MAX_NODE_TIMEOUT_MILLIS = 60_000;
 
@@ -37,7 +43,8 @@ final class ClusterRules {
             Rule.ofState("open-slots", Set.of(CLUSTER_NODES), ClusterRules::openSlots),
             Rule.ofState("disputed-slots", Set.of(CLUSTER_NODES), ClusterRules::disputedSlots),
             Rule.ofState(SLOT_MIGRATION, Set.of(), ClusterRules::slotMigration),
-            Rule.ofConfig("cluster-databases", Set.of(SETTINGS), ClusterRules::clusterDatabases),
+            Rule.ofState(NODE_FAILED, Set.of(CLUSTER_NODES), ClusterRules::nodeFailed),
+ Rule.ofConfig("cluster-databases", Set.of(SETTINGS), ClusterRules::clusterDatabases),
             Rule.ofConfig("few-primaries", Set.of(), ClusterRules::fewPrimaries),
             Rule.ofConfig("node-timeout", Set.of(SETTINGS), ClusterRules::nodeTimeout));
 
@@ -123,6 +130,18 @@ final class ClusterRules {
                         Message.of("doctor.slot-migration.fix"));
             }
         });
+    }
+
+    /** No shard lists such a node, unless this process has seen it as a primary. Only a note, since old entries are common. */
+    private static void nodeFailed(ObservedFacts facts, Reporter reporter) {
+        Set<NodeAddress> known = facts.topology().shards().stream().flatMap(Shard::nodes).map(Node::address).collect(Collectors.toSet());
+        facts.servers()
+                .flatMap(server -> Stream.ofNullable(server.slots()))
+                .flatMap(table -> table.failedWithoutSlots().stream())
+                .map(facts.deployment().addressTranslation())
+                .distinct()
+                .filter(address -> !known.contains(address))
+                .forEach(address -> reporter.note(Location.ofServer(null, address), Message.of("doctor.node-failed", address), Message.of("doctor.node-failed.risk"), Message.of("doctor.node-failed.fix")));
     }
 
     /** Not a {@link KnownBug}, since no release is known to fix it. */

@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.NodeAddress;
 import static dev.lockstep.doctor.Query.FUNCTIONS;
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
@@ -292,7 +293,7 @@ final class ConsistencyRules {
                                             "doctor.memory-differs",
                                             server.where(),
                                             largest.where(),
-                                            server.settings().text("maxmemory")),
+                                            Server.formatBytes(RecommendedSettings.maxMemoryBytes(server))),
                                     Message.of("doctor.memory-differs.risk"),
                                     FixText.of(Message.of("doctor.memory-differs.fix"))
                                             .add(new RecommendedSettings(shard).maxMemoryFix()))));
@@ -302,30 +303,34 @@ final class ConsistencyRules {
     private static void settings(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             RecommendedSettings targets = new RecommendedSettings(shard);
-            List<String> differing = new ArrayList<>();
+            List<Message> differing = new ArrayList<>();
             FixText fix = FixText.of(Message.of("doctor.settings-differ.fix"));
             // The settings that affect applications but are not replicated, such as maxmemory-policy.
             for (String name : Equipment.SETTINGS) {
-                List<String> values = shard.all()
-                        .map(server -> server.settings().text(name))
-                        .distinct()
-                        .sorted()
-                        .toList();
+                Map<String, NodeAddress> values = new TreeMap<>();
+ shard.all().forEach(server -> values.putIfAbsent(server.settings().text(name), server.address()));
                 FixText lines =
                         name.equals(STARTUP_ONLY_SETTING) ? startupSettingFix(shard, targets) : targets.fixFor(name);
                 if (values.size() > 1 && !lines.isEmpty()) {
-                    differing.add(name + " (" + String.join(" / ", values) + ")");
+                    differing.add(describeValues(name, values));
                     fix.add(lines);
                 }
             }
             if (!differing.isEmpty()) {
                 reporter.warn(
                         shard.where(),
-                        Message.of("doctor.settings-differ", shard.where().label(), String.join(", ", differing)),
+                        Message.of("doctor.settings-differ", shard.where().label(), Message.join(Separator.SEMICOLON, differing)),
                         Message.of("doctor.settings-differ.risk"),
                         fix);
             }
         }
+    }
+
+    /** @param servers one server for each value of the setting */
+    static Message describeValues(String name, Map<String, NodeAddress> servers) {
+        return Message.of("doctor.setting.values", name, servers.entrySet().stream()
+                .map(each -> Message.of("doctor.setting.on", each.getKey().isEmpty() ? "\"\"" : each.getKey(), each.getValue()))
+                .collect(Message.joining(Separator.AND)));
     }
 
     private static FixText startupSettingFix(ShardServers shard, RecommendedSettings targets) {

@@ -36,7 +36,14 @@ public final class Doctor {
     /** Asks all servers of the deployment, which takes a few seconds, and changes nothing. */
     public static Report examine(Deployment deployment) {
         try (Observation observation = new Observation(deployment)) {
-            return observation.examine();
+            return observation.examine(/* awaitsFailover= */ true);
+        }
+    }
+
+    /** As {@link #examine}, but reports a primary that is known to be down at once, instead of waiting for a short failover. */
+    public static Report examineNow(Deployment deployment) {
+        try (Observation observation = new Observation(deployment)) {
+            return observation.examine(/* awaitsFailover= */ false);
         }
     }
 }

@@ -1,5 +1,8 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Message.Separator;
+import java.util.Map;
+import java.util.HashMap;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.ProblemCause;
@@ -31,10 +34,6 @@ record FailoverForecast(Kind kind, Message advice) {
     /** Longer than Sentinel's election timeout. After a failed election the next one is minutes away. */
     static final long OVERDUE_MILLIS = 15_000;
 
-    private static final Set<String> SHARD_CONSEQUENCES = Set.of("replica-behind", "wrong-role");
-    private static final Set<String> DEPLOYMENT_CONSEQUENCES =
-            Set.of("sentinel-doubts", "sentinel-differs", "cluster-down", "disputed-slots");
-
     /** Empty if the shard has a primary, or if no failure detector could be queried, as without Sentinel or Cluster. */
     static Optional<FailoverForecast> of(ObservedFacts facts, ShardServers shard) {
         Server primary = shard.primary();
@@ -48,30 +47,34 @@ record FailoverForecast(Kind kind, Message advice) {
                 .filter(forecast -> isSilent || forecast.kind != Kind.UNDETECTED);
     }
 
-    static boolean isExpected(ObservedFacts facts, ShardServers shard) {
-        return of(facts, shard)
-                .filter(forecast -> forecast.kind == Kind.EXPECTED)
-                .isPresent();
-    }
-
-    /** Marks the findings that an expected failover will resolve, and replaces their fixes, which could interfere with it. */
+    /**
+     * Marks the findings that a failover will resolve. Their own fixes would mislead, and could interfere with it. A second primary is
+     * normal only while a failover is under way.
+     */
     static Stream<Finding> markConsequences(ObservedFacts facts, Stream<Finding> findings) {
-        List<ShardServers> outages = facts.shards().stream()
-                .filter(shard ->
-                        !shard.hasReachablePrimary() && !shard.shard().slots().isEmpty())
-                .toList();
-        List<String> expected = outages.stream()
-                .filter(shard -> isExpected(facts, shard))
-                .map(ShardServers::name)
-                .toList();
-        if (expected.isEmpty()) {
-            return findings;
+        Map<String, Kind> kinds = new HashMap<>();
+        for (ShardServers shard : facts.shards()) {
+            if (SentinelForecast.isFinishing(facts, shard)) {
+                kinds.put(shard.name(), Kind.EXPECTED);
+            } else if (!shard.hasReachablePrimary() && !shard.shard().slots().isEmpty()) {
+                kinds.put(shard.name(), of(facts, shard).map(FailoverForecast::kind).orElse(Kind.UNDETECTED));
+            }
         }
-        return findings.map(finding -> (SHARD_CONSEQUENCES.contains(finding.code())
-                                && expected.contains(finding.shard()))
-                        || (DEPLOYMENT_CONSEQUENCES.contains(finding.code()) && expected.size() == outages.size())
+        return findings.map(finding -> isConsequence(finding, kinds)
                 ? finding.withFix(Message.of("doctor.failover.consequence")).awaitingFailover()
                 : finding);
+    }
+
+    /** @param kinds the forecast for each shard that is in an outage */
+    private static boolean isConsequence(Finding finding, Map<String, Kind> kinds) {
+        Kind own = kinds.getOrDefault(finding.shard(), Kind.UNDETECTED);
+        return switch (finding.code()) {
+            case "replica-behind" -> own != Kind.UNDETECTED;
+            case "wrong-role" -> own == Kind.EXPECTED;
+            case "sentinel-doubts", "cluster-down" -> kinds.containsValue(Kind.EXPECTED) || kinds.containsValue(Kind.BLOCKED);
+            case "sentinel-differs", "disputed-slots" -> kinds.containsValue(Kind.EXPECTED);
+            default -> false;
+        };
     }
 
     boolean needsOperator() {
@@ -90,8 +93,8 @@ record FailoverForecast(Kind kind, Message advice) {
         return new FailoverForecast(Kind.BLOCKED, Message.of("doctor.failover.impossible", reason));
     }
 
-    static FailoverForecast overdue(long millis) {
-        return new FailoverForecast(Kind.BLOCKED, Message.of("doctor.failover.overdue", millis / 1_000));
+    static FailoverForecast overdue(long millis, Message detail) {
+ return new FailoverForecast(Kind.BLOCKED, Message.join(Separator.PERIOD, Message.of("doctor.failover.overdue", millis / 1_000), detail));
     }
 
     /** Present if no replica can be promoted. */
@@ -100,7 +103,7 @@ record FailoverForecast(Kind kind, Message advice) {
                 .filter(replica -> replica.node().reachable())
                 .toList();
         if (reachable.isEmpty()) {
-            return Optional.of(new FailoverForecast(Kind.BLOCKED, Message.of("doctor.failover.no-replica")));
+            return Optional.of(impossible(Message.of("doctor.failover.no-replica")));
         }
         return reachable.stream().anyMatch(replica -> replica.node().promotable())
                 ? Optional.empty()

@@ -62,8 +62,7 @@ final class LossRules {
             for (ReplicationInfo.AttachedReplica replica : primary.onlineReplicas()) {
                 long lagBytes = Math.max(0, offset - replica.offset());
                 long ackAgeSeconds = Math.max(0, replica.lagSeconds());
-                replicas.add(
-                        Message.of("doctor.loss-now", replica.address(), Server.formatBytes(lagBytes), ackAgeSeconds));
+                replicas.add(lagBytes == 0 ? Message.of("doctor.loss-now.in-sync", replica.address(), ackAgeSeconds) : Message.of("doctor.loss-now", replica.address(), Server.formatBytes(lagBytes), ackAgeSeconds));
                 minLagBytes = Math.min(minLagBytes, lagBytes);
                 minAckAgeSeconds = Math.min(minAckAgeSeconds, ackAgeSeconds);
             }
@@ -129,7 +128,7 @@ final class LossRules {
                     Message.of("doctor.replica-behind.resync.fix"));
             return;
         }
-        Message linkDown = info.linkDownSeconds() < 0
+        Message linkDown = info.linkDownSeconds() <= 0
                 ? Message.of("doctor.replica-behind.link-down", replica.where())
                 : Message.of("doctor.replica-behind.link-down-for", replica.where(), info.linkDownSeconds());
         reporter.warn(

@@ -1,5 +1,7 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.doctor.internal.NoPrimary;
+import java.util.Optional;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.Node;
@@ -91,6 +93,32 @@ public final class Observation implements AutoCloseable {
         watcher.awaitPrimary();
     }
 
+    /**
+     * Tells whether the primary is known to be down, without waiting for the next one as {@link #awaitPrimary} does. Only sentinels can
+     * confirm that; in a cluster the other primaries end that wait.
+     *
+     * @return the {@code no-primary} finding, if the sentinels have lost the primary too
+     */
+    public Optional<Finding> confirmedOutage() {
+        if (deployment.mode() != Deployment.Mode.SENTINEL) {
+            return Optional.empty();
+        }
+        long startNanos = System.nanoTime();
+        while (watcher.seen().version() == 0 && (watcher.sentinels().isEmpty() || !areAllPolled())) {
+            if (System.nanoTime() - startNanos > FIRST_POLL_TIMEOUT.toNanos()) {
+                return Optional.empty();
+            }
+            pause(POLL_MILLIS);
+        }
+        if (watcher.seen().version() > 0 || watcher.sentinels().stream().noneMatch(SentinelView::reachable)) {
+            return Optional.empty();
+        }
+        ObservedFacts facts = collector.collect(Rule.requiredQueries(Rule.stateRules()), /* thorough= */ false, System.nanoTime());
+        return facts.shards().stream().anyMatch(shard -> FailoverForecast.of(facts, shard).filter(forecast -> forecast.kind() != FailoverForecast.Kind.UNDETECTED).isPresent())
+                ? Rule.evaluate(Rule.stateRules(), facts).stream().filter(finding -> finding.code().equals(NoPrimary.CODE)).findFirst()
+                : Optional.empty();
+    }
+
     /** The deployment's watcher; it ends with this observation. */
     public TopologyWatcher watcher() {
         return watcher;
@@ -145,10 +173,16 @@ public final class Observation implements AutoCloseable {
         return Report.of(deployment, rules, second, Rule.evaluate(rules, second.comparedWith(first)));
     }
 
-    /** Runs all rules, on both the current state and the configuration. */
-    Report examine() {
+    /**
+     * Runs all rules, on both the current state and the configuration.
+     *
+     * @param awaitsFailover whether to wait up to the URI's timeout even for a primary that is known to be down
+     */
+    Report examine(boolean awaitsFailover) {
         try {
-            awaitPrimary();
+            if (awaitsFailover || confirmedOutage().isEmpty()) {
+                awaitPrimary();
+            }
         } catch (TopologyException e) {
             if (Thread.currentThread().isInterrupted()) {
                 throw e;
@@ -171,7 +205,7 @@ public final class Observation implements AutoCloseable {
                         .toList(),
                 UncheckedRules.of(Rule.stateRules(), facts),
                 findings.stream()
-                        .filter(finding -> finding.code().equals(ClusterRules.SLOT_MIGRATION))
+                        .filter(finding -> finding.code().equals(ClusterRules.SLOT_MIGRATION) || finding.code().equals(ClusterRules.NODE_FAILED))
                         .toList());
     }
 

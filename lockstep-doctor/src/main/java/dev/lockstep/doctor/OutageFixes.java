@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import java.util.Set;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.ProblemCause;
@@ -15,6 +16,8 @@ import java.util.Optional;
  * ("opt-in") commands are printed commented out, after a caveat.
  */
 final class OutageFixes {
+
+    private static final Set<String> FAILOVER_SETTING_CODES = Set.of("nobody-may-take-over", "sentinel-cannot-vote", "sentinel-settings-differ", "down-after", "node-timeout");
 
     private OutageFixes() {}
 
@@ -57,15 +60,25 @@ final class OutageFixes {
                 .flatMap(OutageFixes::forRunningServer)
                 .or(() -> {
                     Optional<FailoverForecast> forecast = FailoverForecast.of(facts, shard);
-                    Optional<FixText> advice = forecast.map(each -> FixText.of(each.advice()));
                     if (forecast.filter(each -> !each.needsOperator()).isPresent()) {
-                        return advice;
-                    }
-                    return manualSteps(facts, shard)
-                            .map(steps -> advice.orElseGet(() -> FixText.of(Message.of("doctor.outage.decide")))
-                                    .add(steps))
-                            .or(() -> advice);
-                });
+                return forecast.map(each -> FixText.of(each.advice()));
+            }
+            Optional<FixText> steps = manualSteps(facts, shard);
+            // A restart is the first thing that an operator tries, so even the summary warns of it.
+            return forecast.map(FailoverForecast::advice)
+                    .or(() -> steps.map(any -> Message.of("doctor.outage.decide")))
+                    .map(advice -> FixText.of(Message.join(Separator.PERIOD, advice, Message.of("doctor.failover.restart-caveat"))).add(steps.orElseGet(FixText::new)));
+        });
+    }
+
+    /** While a primary is down, a change of the settings that govern failover amounts to a promotion, so its commands become opt-in. */
+    static Finding guardFailoverSettings(ObservedFacts facts, Finding finding) {
+        if (!FAILOVER_SETTING_CODES.contains(finding.code()) || facts.shards().stream().allMatch(ShardServers::hasReachablePrimary)) {
+            return finding;
+        }
+        List<Message> lines = finding.text().fix().split(Separator.LINE).toList();
+        FixText steps = lines.stream().skip(1).map(FixText::of).collect(FixText.joining());
+        return finding.withFix(FixText.of(lines.get(0)).addOptIn(Message.of("doctor.outage.may-promote"), steps).toMessage());
     }
 
     private static Optional<FixText> manualSteps(ObservedFacts facts, ShardServers shard) {
@@ -99,17 +112,19 @@ final class OutageFixes {
                         && PromotionCommands.announceToSentinels(facts, best.address())
                                 .isEmpty())
                 .findFirst();
-        FixText fix = FixText.of(Message.of("doctor.outage.restart", primary.where()));
-        if (failoverSentinel.isPresent()) {
-            return fix.addOptIn(Message.of("doctor.outage.force"), failoverCommand(facts, failoverSentinel.get()));
+        FixText fix = FixText.of(Message.of("doctor.outage.restart", primary.where())).add(describeCandidate(best));
+        return failoverSentinel.isPresent()
+                ? fix.addOptIn(Message.of("doctor.outage.force"), failoverCommand(facts, failoverSentinel.get()))
+                : fix.addOptIn(Message.of("doctor.outage.promote", best.where()), promoteCommands(facts, best, replicas));
+    }
+
+    private static Message describeCandidate(Server best) {
+        Message keys = Server.formatKeys(best.keys());
+        long downSeconds = best.info().number("master_link_down_since_seconds", 0);
+        if (best.hasNeverSynced()) {
+            return Message.of("doctor.outage.never-synced", best.where(), keys);
         }
-        ReplicationInfo info = best.node().info();
-        Message linkDown = info == null || info.linkDownSeconds() < 0
-                ? Message.EMPTY
-                : Message.of("doctor.outage.link-down", info.linkDownSeconds());
-        return fix.addOptIn(
-                Message.join(Separator.SEMICOLON, Message.of("doctor.outage.promote", best.where()), linkDown),
-                promoteCommands(facts, best, replicas));
+        return downSeconds > 0 ? Message.of("doctor.outage.link-down", best.where(), keys, downSeconds) : Message.of("doctor.outage.best", best.where(), keys);
     }
 
     /**
@@ -141,9 +156,8 @@ final class OutageFixes {
             return FixText.ofCommands(
                     best.cliCommand("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER")));
         }
-        FixText lines = new FixText()
-                .add(best.withPersistStep(best.cliCommand("REPLICAOF NO ONE")))
-                .addCommands(PromotionCommands.announceToSentinels(facts, best.address()));
+        String announcement = PromotionCommands.announceToSentinels(facts, best.address());
+ FixText lines = PromotionCommands.explainAnnouncement(announcement).add(best.withPersistStep(best.cliCommand("REPLICAOF NO ONE"))).addCommands(announcement);
         replicas.stream()
                 .filter(other -> !other.equals(best))
                 .forEach(other -> lines.add(PromotionCommands.replicaOf(other, best.address())));

@@ -98,7 +98,7 @@ record Rule(
     }
 
     private static List<Finding> worstFirst(ObservedFacts facts, Stream<Finding> findings) {
-        return FailoverForecast.markConsequences(facts, findings)
+        return FailoverForecast.markConsequences(facts, findings).map(finding -> OutageFixes.guardFailoverSettings(facts, finding))
                 .sorted(Comparator.comparing(Finding::severity).reversed())
                 .toList();
     }

@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import java.util.OptionalLong;
 import dev.lockstep.topology.Message;
 import java.util.List;
 import java.util.Optional;
@@ -12,7 +13,21 @@ final class SentinelForecast {
 
     private static final long TILT_SECONDS = 30;
 
+    private static final FailoverForecast UNDETECTED = new FailoverForecast(FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.sentinel.undetected"));
+
     private SentinelForecast() {}
+
+    /** Whether the shard has its new primary, while the leader of the failover still reconfigures the replicas. */
+    static boolean isFinishing(ObservedFacts facts, ShardServers shard) {
+        Server primary = shard.primary();
+        return primary != null
+                && primary.node().reachable()
+                && facts.sentinels().stream().anyMatch(sentinel -> sentinel.view().reachable()
+                        && sentinel.view().flags().contains("failover_in_progress")
+                        && sentinel.masterFields().values().containsKey("runid")
+                        // Otherwise it is this primary that the sentinel tries to replace.
+                        && !(hasFlag(sentinel, "s_down") && (sentinel.masterFields().is("runid", "") || sentinel.masterFields().is("runid", String.valueOf(primary.node().runId())))));
+    }
 
     static Optional<FailoverForecast> of(ObservedFacts facts, ShardServers shard) {
         List<Sentinel> sentinels = facts.sentinels().stream()
@@ -40,8 +55,10 @@ final class SentinelForecast {
         int votes = (int) Math.max(1, Math.min(quorum, sentinels.size()));
         if (!inProgress
                 && sentinels.stream().filter(SentinelForecast::missesPrimary).count() < votes) {
-            return Optional.of(new FailoverForecast(
-                    FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.sentinel.undetected")));
+            return Optional.of(UNDETECTED);
+        }
+        if (sentinels.stream().allMatch(sentinel -> sentinel.masterFields().is("num-slaves", "0"))) {
+            return Optional.of(FailoverForecast.impossible(Message.of("doctor.failover.sentinel.no-replica")));
         }
         if (sentinels.stream().noneMatch(sentinel -> sentinel.quorumError().isEmpty())) {
             return Optional.of(FailoverForecast.impossible(Message.of("doctor.failover.sentinel.no-quorum")));
@@ -50,14 +67,20 @@ final class SentinelForecast {
                 .mapToLong(SentinelForecast::millisUntilDown)
                 .sorted()
                 .toArray()[votes - 1];
-        return FailoverForecast.withoutCandidate(shard)
-                .or(() -> Optional.of(timed(facts, inProgress, detectionMillis)));
+        // The election starts only when a quorum agrees, which is later if sentinels were down.
+        OptionalLong agreedMillis = sentinels.stream().filter(sentinel -> hasFlag(sentinel, "o_down")).mapToLong(sentinel -> sentinel.masterFields().number("o-down-time", 0)).max();
+        long lateMillis = agreedMillis.orElse(-detectionMillis);
+        if (lateMillis <= FailoverForecast.OVERDUE_MILLIS) {
+            return FailoverForecast.withoutCandidate(shard).or(() -> Optional.of(expected(facts, inProgress, detectionMillis)));
+        }
+        if (agreedMillis.isEmpty() && sentinels.size() < quorum) {
+            return Optional.of(UNDETECTED); // the sentinels that are out of reach may still see the primary
+        }
+        long retrySeconds = 2 * sentinels.get(0).masterFields().number("failover-timeout", 180_000) / 1_000;
+        return FailoverForecast.withoutCandidate(shard).or(() -> Optional.of(FailoverForecast.overdue(lateMillis, Message.of("doctor.failover.sentinel.retry", retrySeconds))));
     }
 
-    private static FailoverForecast timed(ObservedFacts facts, boolean inProgress, long detectionMillis) {
-        if (!inProgress && -detectionMillis > FailoverForecast.OVERDUE_MILLIS) {
-            return FailoverForecast.overdue(-detectionMillis);
-        }
+    private static FailoverForecast expected(ObservedFacts facts, boolean inProgress, long detectionMillis) {
         if (inProgress || detectionMillis <= 0) {
             return FailoverForecast.expected(Message.of("doctor.failover.sentinel.in-progress"));
         }

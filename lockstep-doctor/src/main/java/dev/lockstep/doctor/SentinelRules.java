@@ -1,5 +1,7 @@
 package dev.lockstep.doctor;
 
+import java.util.TreeMap;
+import java.util.Map;
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SENTINEL_CKQUORUM;
 import static dev.lockstep.doctor.Query.SENTINEL_MASTER;
@@ -121,7 +123,7 @@ final class SentinelRules {
                             Location.SENTINELS,
                             Message.of(
                                     "doctor.no-quorum", sentinel.quorumError().replaceFirst("\\.$", "")),
-                            Message.of("doctor.no-quorum.risk"),
+                            Message.of("doctor.no-quorum.blocked.risk"),
                             missingSentinelsFix(facts)));
         }
     }
@@ -169,7 +171,7 @@ final class SentinelRules {
                                 "doctor.sentinel-doubts",
                                 sentinel.address(),
                                 sentinel.view().flags().replaceFirst("\\bmaster,|,master\\b", "")),
-                        Message.of("doctor.sentinel-doubts.risk"),
+                        sentinel.view().flags().contains("o_down") ? Message.of("doctor.sentinel-doubts.agreed.risk") : Message.of("doctor.sentinel-doubts.risk"),
                         Message.of("doctor.sentinel-doubts.fix")));
     }
 
@@ -233,16 +235,13 @@ final class SentinelRules {
 
     private static void settingsDiffer(ObservedFacts facts, Reporter reporter) {
         for (String name : List.of("quorum", DOWN_AFTER, "failover-timeout")) {
-            List<String> different = facts.sentinels().stream()
-                    .map(sentinel -> sentinel.masterFields().text(name))
-                    .sorted()
-                    .distinct()
-                    .toList();
+            Map<String, NodeAddress> different = new TreeMap<>();
+ facts.sentinels().forEach(sentinel -> different.putIfAbsent(sentinel.masterFields().text(name), sentinel.address()));
             if (different.size() > 1) {
                 String recommended = recommendedValue(facts, name);
                 reporter.warn(
                         Location.SENTINELS,
-                        Message.of("doctor.sentinel-settings-differ", name, String.join(", ", different)),
+                        Message.of("doctor.sentinel-settings-differ", ConsistencyRules.describeValues(name, different)),
                         Message.of("doctor.sentinel-settings-differ.risk"),
                         FixText.of(Message.of("doctor.sentinel-settings-differ.fix", name, recommended))
                                 .addCommands(facts.sentinels().stream()

@@ -108,6 +108,11 @@ record Server(
         return info.number("uptime_in_seconds", STARTUP_GRACE_SECONDS) < STARTUP_GRACE_SECONDS;
     }
 
+    /** Whether it is a replica that has not been connected to a primary since it started. */
+    boolean hasNeverSynced() {
+        return info.is("master_link_down_since_seconds", "-1");
+    }
+
     boolean isPrimary() {
         return info.is("role", "master") || info.is("role", "active-replica"); // KeyDB's takes writes
     }

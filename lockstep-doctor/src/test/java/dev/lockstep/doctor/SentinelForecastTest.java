@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.ShellText;
 import static dev.lockstep.doctor.Given.info;
 import static dev.lockstep.doctor.Given.settings;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -25,7 +26,7 @@ class SentinelForecastTest {
     }
 
     private static void assertWaits(Given given, String advice) {
-        assertThat(given.cure("no-primary")).isEqualTo("Wait: " + advice);
+        assertThat(given.cure("no-primary")).isEqualTo("Wait. " + advice);
         assertThat(given.found())
                 .filteredOn(finding -> !finding.awaitsFailover())
                 .singleElement()
@@ -39,15 +40,47 @@ class SentinelForecastTest {
                 .sentinel("", "flags", "master", "last-ping-sent", "2000")
                 .sentinel("", "flags", "master", "last-ping-sent", "1100");
 
-        assertWaits(given, "the sentinels will fail over in about 5 s");
+        assertWaits(given, "The sentinels will fail over in about 5 s");
         assertThat(given.findings()).containsExactly("ERROR no-primary", "WARN replica-behind");
     }
 
     @Test
-    void aFailoverInProgressIsNeverOverdue() {
-        assertWaits(
-                sentinels(outage(), "", "s_down,o_down,master,failover_in_progress", "s-down-time", "90000"),
-                "the sentinels are failing over now");
+    void aFailoverIsLateByTheTimeSinceTheQuorumAgreed() {
+        String flags = "s_down,o_down,master,failover_in_progress";
+        assertWaits(sentinels(outage(), "", flags, "s-down-time", "90000", "o-down-time", "900"), "The sentinels are failing over now");
+
+        assertThat(sentinels(outage(), "", flags, "s-down-time", "90000", "o-down-time", "80000").cure("no-primary"))
+                .startsWith("The automatic failover is 80 s overdue");
+    }
+
+    @Test
+    void theLeaderThatStillReconfiguresReplicasIsNoFindingOfItsOwn() {
+        String flags = "s_down,o_down,master,failover_in_progress";
+        Given finishing = Given.group().primary(info(), settings()).replica(info("master_link_status", "down"), settings());
+        Given doubting = Given.group().primary(info(), settings());
+
+        assertThat(sentinels(finishing, "", flags, "runid", "of the former primary").found()).isNotEmpty().allMatch(Finding::awaitsFailover);
+        assertThat(sentinels(doubting, "", flags, "runid", "r").found()).isNotEmpty().noneMatch(Finding::awaitsFailover);
+    }
+
+    @Test
+    void duringAnOutageNoPastedSettingPromotesAReplica() {
+        Fields excluded = settings("replica-priority", "0");
+        String command = "redis-cli -h 10.0.0.2 -p 6379 CONFIG SET replica-priority 100";
+
+        assertThat(Given.group().primary(info(), settings()).replica(info(), excluded).cure("nobody-may-take-over").lines()).contains(command);
+        assertThat(Given.group().silentPrimary().replica(info(), excluded).cure("nobody-may-take-over").lines())
+                .contains("# " + command)
+                .noneMatch(ShellText::isCommand);
+    }
+
+    @Test
+    void theRisksOfARestartAndOfAnEmptyReplicaAreNamed() {
+        Given given = Given.group().silentPrimary().replica(info("master_link_status", "down", "master_link_down_since_seconds", "-1"), settings());
+        String fix = sentinels(given, "NOQUORUM", "master,disconnected").cure("no-primary");
+
+        assertThat(fix.lines().findFirst()).get().asString().contains("Start the missing sentinels", "Do not restart a primary without persistence");
+        assertThat(fix).contains("has not synced since it started, and has 0 keys");
     }
 
     @Test
@@ -62,13 +95,13 @@ class SentinelForecastTest {
     @Test
     void anOverdueFailoverGetsManualSteps() {
         assertWaits(
-                sentinels(outage(), "", "s_down,master", "s-down-time", "15000"), "the sentinels are failing over now");
+                sentinels(outage(), "", "s_down,master", "s-down-time", "15000"), "The sentinels are failing over now");
         Given overdue = sentinels(outage(), "", "s_down,master", "s-down-time", "16000");
 
         assertThat(overdue.cure("no-primary"))
                 .startsWith("The automatic failover is 16 s overdue")
                 .contains("# ", "SENTINEL FAILOVER");
-        assertThat(overdue.found()).noneMatch(Finding::awaitsFailover);
+        assertThat(overdue.found()).noneMatch(Finding::failoverExpected);
     }
 
     @Test
@@ -83,7 +116,7 @@ class SentinelForecastTest {
         Given given = sentinels(outage(), "", "master", "last-ping-sent", "0", "last-ok-ping-reply", "400");
 
         assertThat(given.cure("no-primary"))
-                .startsWith("The sentinels can still reach the primary")
+                .startsWith("The sentinels have not agreed on a failure")
                 .doesNotContain("redis-cli");
         assertThat(given.found()).noneMatch(Finding::awaitsFailover);
     }

@@ -1,5 +1,8 @@
 package dev.lockstep.topology;
 
+import java.util.regex.Pattern;
+import java.util.regex.Matcher;
+import java.util.List;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.NodeLine;
 import dev.lockstep.topology.internal.decide.ClusterNodes;
@@ -19,6 +22,8 @@ import org.jspecify.annotations.Nullable;
  */
 @SuppressWarnings("InvalidBlockTag")
 public final class SlotTable {
+
+    private static final Pattern ADDRESS = Pattern.compile("([^@,]+):([1-9]\\d{0,4})(?=[@,]|$)");
 
     /** The owner's node ID for each range of consecutive slots, keyed by the range's first slot; empty for an unowned range. */
     private final NavigableMap<Integer, Optional<String>> owners = new TreeMap<>();
@@ -63,6 +68,18 @@ public final class SlotTable {
                 .findFirst()
                 .map(NodeLine::parse)
                 .orElse(null);
+    }
+
+    /** The primaries that own no slots and are flagged as failed. After a failover, the former primary is among them. */
+    public List<NodeAddress> failedWithoutSlots() {
+        return clusterNodes.lines()
+                .filter(line -> line.contains("master,fail "))
+                .map(NodeLine::parse)
+                .filter(line -> line.ranges().isEmpty())
+                .map(line -> ADDRESS.matcher(line.address()))
+                .filter(Matcher::lookingAt)
+                .map(address -> new NodeAddress(address.group(1), Integer.parseInt(address.group(2))))
+                .toList();
     }
 
     /** Slot 0, and each slot whose owner differs from that of the slot before it. */

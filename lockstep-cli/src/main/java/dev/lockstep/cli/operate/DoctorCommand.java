@@ -1,5 +1,6 @@
 package dev.lockstep.cli.operate;
 
+import java.util.Locale;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.DeploymentConverter;
@@ -71,7 +72,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Option(
             names = "--fix-script",
-            description = "Print the fixes as a shell script. Risky commands are commented out.")
+            description = "Print the fixes as a shell script. Risky commands are disabled.")
     private boolean fixScript;
 
     @Option(
@@ -115,10 +116,7 @@ public final class DoctorCommand implements Callable<Integer> {
             throw common.usageError(String.join(" and ", forms) + " cannot be combined");
         }
         if (explain != null && Doctor.explain(explain).isEmpty()) {
-            throw common.usageError("Unknown code for --explain. Expected one of: "
-                    + Stream.concat(Doctor.codes().stream(), BackupReport.CODES.stream())
-                            .sorted()
-                            .collect(Collectors.joining(", ")));
+            throw common.usageError(unknownCode(explain));
         }
         if (deployments.isEmpty()) {
             if (explain == null) {
@@ -139,12 +137,22 @@ public final class DoctorCommand implements Callable<Integer> {
         return StopSignal.run(ExitCode.INTERRUPTED, () -> run(output, accepted));
     }
 
+    /** Suggests the codes that share a word with the typed one, or else all. */
+    private static String unknownCode(String typed) {
+        List<String> words = List.of(typed.toLowerCase(Locale.ROOT).split("[-_ ]", -1));
+        List<String> codes = Stream.concat(Doctor.codes().stream(), BackupReport.CODES.stream()).sorted().toList();
+        List<String> similar = codes.stream().filter(code -> Stream.of(code.split("-", -1)).anyMatch(words::contains)).toList();
+        return "Unknown code for --explain. " + (similar.isEmpty() ? "Expected one of: " + String.join(", ", codes) : "Similar codes: " + String.join(", ", similar))
+                + ". For the codes that only watch reports, see docs/watch.md";
+    }
+
     private ExitCode run(Output output, AcceptedFindings accepted) {
         boolean isShort = format == Format.AUTO ? Output.isTerminal(1) : format == Format.SHORT;
         boolean isLong = !isShort && !output.isJson() && !fixScript && explain == null;
         List<Report> reports = new ArrayList<>();
         for (NamedDeployment each : deployments) {
-            Report report = accepted.filter(each.name, Doctor.examine(each.deployment));
+            // A person wants the advice now. For a script, a short failover has never been a failure.
+            Report report = accepted.filter(each.name, isShort ? Doctor.examineNow(each.deployment) : Doctor.examine(each.deployment));
             reports.add(report);
             if (isLong) {
                 output.lines(DoctorText.lines(report));
@@ -172,7 +180,7 @@ public final class DoctorCommand implements Callable<Integer> {
                         .lines());
             } else {
                 DoctorSummary summary = new DoctorSummary(Output.terminalColumns());
-                reports.forEach(summary::add);
+ reports.forEach(summary::add);
                 backups.forEach(summary::add);
                 summary.addAccepted(accepted.accepted());
                 stdout.lines((findings.isEmpty() ? summary : summary.addHint()).lines());
@@ -205,7 +213,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 .toList();
         DoctorSummary summary = explained(code, matching);
         skipped.forEach(summary::addNote);
-        return matching.isEmpty() && skipped.isEmpty() ? summary.addNote("This check found no problem.") : summary;
+        return matching.isEmpty() && skipped.isEmpty() ? summary.addNote("No finding has this code.") : summary;
     }
 
     private record Facts(

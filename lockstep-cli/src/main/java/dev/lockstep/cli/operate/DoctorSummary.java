@@ -1,5 +1,6 @@
 package dev.lockstep.cli.operate;
 
+import dev.lockstep.doctor.Severity;
 import static org.jline.utils.AttributedStyle.BOLD;
 import static org.jline.utils.AttributedStyle.DEFAULT;
 
@@ -27,7 +28,10 @@ final class DoctorSummary {
 
     private static final int MAX_COLUMNS = 100;
     private static final int MIN_COLUMNS = 40;
-    private static final int MAX_PROBLEMS = 3;
+    /** Leaves room for the last hint and the prompt on a screen of 24 lines. */
+ private static final int MAX_LINES = 20;
+
+ private static final int MAX_PROBLEMS = 3;
     private static final String GUTTER = "| ";
     private static final String INDENT = "  ";
 
@@ -47,9 +51,15 @@ final class DoctorSummary {
         List<Finding> findings = report.findings().stream()
                 .filter(finding -> !finding.awaitsFailover())
                 .toList();
-        blankLine();
-        paragraph("", report.deployment(), BOLD, "  " + DoctorText.totals(report.servers(), findings));
-        addGrouped(findings);
+        String totals = DoctorText.totals(report.servers(), findings);
+        boolean fitsOneLine = GUTTER.length() + report.deployment().length() + 2 + totals.length() <= columns;
+        blankLine().paragraph("", report.deployment(), BOLD, fitsOneLine ? "  " + totals : "");
+        text("", fitsOneLine ? "" : totals);
+        if (findings.size() < report.findings().size() && findings.stream().noneMatch(finding -> finding.code().equals("no-primary"))) {
+            blankLine().text("", "NOTE: " + DoctorText.FAILOVER_FINISHING);
+        }
+        addGrouped(findings.stream().filter(finding -> finding.severity() != Severity.NOTE).toList());
+        addNotes(findings.stream().filter(finding -> finding.severity() == Severity.NOTE).toList());
         addNotChecked(report.notChecked());
         Promises.describe(report.unkeptPromises()).forEach(text -> blankLine().text("", text));
         return this;
@@ -100,6 +110,17 @@ final class DoctorSummary {
             lines.add(new AttributedString(GUTTER + INDENT + INDENT + oneLine(command)));
         } else {
             text(INDENT, line);
+        }
+    }
+
+    /** Notes need no action, so only their codes appear if they would push errors and warnings off the screen. */
+    private void addNotes(List<Finding> notes) {
+        int before = lines.size();
+        addGrouped(notes);
+        if (!notes.isEmpty() && lines.size() > MAX_LINES) {
+            lines.subList(before, lines.size()).clear();
+            String codes = notes.stream().map(Finding::code).distinct().collect(Collectors.joining(", "));
+            blankLine().paragraph("", "NOTE", DoctorText.style(Severity.NOTE), " " + codes);
         }
     }
 

@@ -32,7 +32,9 @@ import org.jline.utils.AttributedStyle;
  */
 final class DoctorText {
 
-    private static final String MARGIN = "  ";
+    static final String FAILOVER_FINISHING = "a failover is finishing, and the replicas are switching to the new primary";
+
+ private static final String MARGIN = "  ";
 
     private DoctorText() {}
 

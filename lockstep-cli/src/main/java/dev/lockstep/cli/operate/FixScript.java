@@ -8,26 +8,27 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 
-/** Formats the fixes of {@code lockstep doctor} as a shell script. It runs the same commands as a pasted report. */
+/**
+ * Formats the fixes of {@code lockstep doctor} as a shell script. It runs the same commands as a pasted report. An interactive zsh has no
+ * comments, so the script's safety does not rest on them: prose is quoted where needed, and risky commands are inside {@code if false}.
+ */
 final class FixScript {
 
-    private static final int COLUMNS = 100;
+    private static final int COLUMNS = 96;
 
     private FixScript() {}
 
-    /** Has no shebang: an interactive zsh must be told about comments before it reads one. */
     static List<String> header() {
         return List.of(
-                "[ -z \"${ZSH_VERSION-}\" ] || setopt interactive_comments",
-                "# Fixes suggested by lockstep doctor. Review them, and run them with sh while the servers are",
-                "# still in this state. Passwords are read from REDISCLI_AUTH.",
-                "# Commands that can lose data or change a limit are commented out. Remove the # to enable one.");
+                "# Fixes suggested by lockstep doctor. Review them, and run this file with sh while the servers",
+                "# are still in this state. Passwords are read from REDISCLI_AUTH.",
+                "# Commands that can lose data or change a limit are disabled. Change false to true to run them.");
     }
 
     /** The part about one deployment or backup. A fix that several findings share appears once. */
     static List<String> lines(String title, List<Finding> findings) {
         List<String> lines = new ArrayList<>(List.of(""));
-        comment("=== " + title, lines);
+        comment("--- " + title, lines);
         Map<String, List<Finding>> byFix = findings.stream()
                 .filter(finding -> !finding.awaitsFailover())
                 .collect(Collectors.groupingBy(Finding::cure, LinkedHashMap::new, Collectors.toList()));
@@ -41,7 +42,7 @@ final class FixScript {
                 if (ShellText.isCommand(line)) {
                     lines.add(line);
                 } else if (ShellText.isDecision(line)) {
-                    lines.add("#   " + DoctorSummary.oneLine(ShellText.commandOf(line)));
+                    disabled(DoctorSummary.oneLine(ShellText.commandOf(line)), lines);
                 } else {
                     comment(line, lines);
                 }
@@ -50,15 +51,24 @@ final class FixScript {
         return lines;
     }
 
-    private static void comment(String text, List<String> lines) {
-        StringBuilder line = new StringBuilder("#");
-        for (String word : DoctorSummary.oneLine(text).split(" ", -1)) {
-            if (line.length() > 1 && line.length() + 1 + word.length() > COLUMNS) {
-                lines.add(line.toString());
-                line.setLength(1);
-            }
-            line.append(' ').append(word);
+    /** Consecutive commands share a block, since they make sense only together. */
+    private static void disabled(String command, List<String> lines) {
+        if (lines.get(lines.size() - 1).equals("fi")) {
+            lines.add(lines.size() - 1, "  " + command);
+        } else {
+            lines.addAll(List.of("if false; then", "  " + command, "fi"));
         }
-        lines.add(line.toString());
+    }
+
+    private static void comment(String text, List<String> lines) {
+        StringBuilder line = new StringBuilder();
+        for (String word : DoctorSummary.oneLine(text).split(" ", -1)) {
+            if (!line.isEmpty() && line.length() + word.length() > COLUMNS) {
+                lines.add("# " + ShellText.inert(line.toString().strip()));
+                line.setLength(0);
+            }
+            line.append(word).append(' ');
+        }
+        lines.add("# " + ShellText.inert(line.toString().strip()));
     }
 }

@@ -1,5 +1,8 @@
 package dev.lockstep.cli.operate;
 
+import dev.lockstep.topology.ShellText;
+import dev.lockstep.doctor.Finding;
+import java.util.Optional;
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.DurationConverter;
 import dev.lockstep.cli.shared.ExitCode;
@@ -101,6 +104,16 @@ public final class StatusCommand implements Callable<Integer> {
     private ExitCode run(Output output) throws InterruptedException {
         // An Observation polls the servers, and provides snapshots of their state and problems (findings).
         try (Observation observation = new Observation(deployment)) {
+            // A person wants the advice now. For a script, a short failover has never been a failure.
+            Optional<Finding> outage = observation.confirmedOutage();
+            if (outage.isPresent() && watchInterval != null) {
+                return watch(observation, watchInterval, output);
+            }
+            if (outage.isPresent() && Output.isTerminal(1)) {
+                show(toStatus(observation, observation.snapshot()), output::lines, output);
+                return failOn != null ? ExitCode.FINDINGS : ExitCode.CANNOT_CONNECT;
+            }
+            outage.ifPresent(finding -> output.progress(ShellText.inert("The primary is down. " + finding.fixSummary())));
             try {
                 observation.awaitPrimary();
             } catch (TopologyException e) {

@@ -50,6 +50,9 @@ final class StatusText {
                 lines.add(new AttributedString("  " + ShellText.inert(finding.advice())));
             }
         }
+        if (findings.size() < status.findings().size() && findings.stream().noneMatch(finding -> finding.kind().equals("no-primary"))) {
+            lines.add(new AttributedString("NOTE: " + DoctorText.FAILOVER_FINISHING));
+        }
         if (!findings.stream().allMatch(FindingStatus::failoverExpected)) {
             lines.add(new AttributedString("For risks and fixes, run lockstep doctor"));
         }

@@ -15,8 +15,11 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
         return parse(uri, System.getenv());
     }
 
-    /** Turns {@code HOST:PORT} into the URI of a single server, and returns any other text as it is. */
+    /** Turns {@code HOST:PORT} into the URI of a single server, and {@code HOST:PORT#NAME} into that of a sentinel. Other text stays. */
     public static String withScheme(String text) {
+        if (text.matches("[^/@#]+:\\d+#[^/@]+")) {
+            return "redis-sentinel://" + text;
+        }
         return text.matches("[^/@]+:\\d+") ? "redis://" + text : text;
     }
 

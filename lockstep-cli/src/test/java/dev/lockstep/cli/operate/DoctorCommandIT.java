@@ -70,13 +70,13 @@ class DoctorCommandIT {
                     .contains("neither RDB snapshots nor an AOF", "# redis-cli", "appendonly yes && until")
                     .doesNotContain("no-fence", "eval");
             assertThat(Run.of("doctor", "--explain", "one-host", pair.uri()).out())
-                    .contains("found no problem");
+                    .contains("No finding has this code");
 
             String script = Run.of("doctor", "--fix-script", pair.uri()).out();
             assertThat(script)
                     .contains("appendonly yes && until", "min-replicas-to-write 1")
                     .doesNotContain("eval");
-            assertThat(script.lines().skip(1)).allMatch(line -> line.isEmpty() || line.startsWith("#"));
+            assertThat(script.replaceAll("(?s)if false; then.*?\\nfi\\n", "")).doesNotContain("redis-cli");
         }
     }
 
@@ -87,7 +87,8 @@ class DoctorCommandIT {
             assertThat(run.code()).isZero();
             assertThat(run.out()).startsWith("| " + code + "\n").doesNotContain("doctor.explain");
         });
-        assertThat(Run.of("doctor", "--explain", "no-such").err()).contains("Expected one of: address-spreads, ");
-        assertThat(Run.of("doctor").code()).isEqualTo(2);
+        assertThat(Run.of("doctor", "--explain", "unknown").err()).contains("Expected one of: address-spreads, ");
+        assertThat(Run.of("doctor", "--explain", "quorum").err()).contains("Similar codes: no-quorum.");
+ assertThat(Run.of("doctor").code()).isEqualTo(2);
     }
 }

@@ -25,7 +25,7 @@ class FailoverAdviceIT {
     }
 
     private static void assertAdvisesToWait(LocalDeployment deployment, String who) {
-        String advice = "Wait: " + who + " will fail over in about \\d+ s";
+        String advice = "Wait\\. " + who + " will fail over in about \\d+ s";
         Run doctor = Run.of("doctor", uri(deployment));
         assertThat(doctor.out()).containsPattern(advice).doesNotContain(MANUAL_STEPS);
         assertThat(doctor.code()).isEqualTo(3);
@@ -43,7 +43,7 @@ class FailoverAdviceIT {
         try (LocalDeployment group = LocalRedis.sentinel().downAfter(DETECTION).start()) {
             group.primary().kill();
 
-            assertAdvisesToWait(group, "the sentinels");
+            assertAdvisesToWait(group, "The sentinels");
         }
     }
 
@@ -53,7 +53,7 @@ class FailoverAdviceIT {
             slowDown(cluster);
             cluster.primary(0).kill();
 
-            assertAdvisesToWait(cluster, "the cluster");
+            assertAdvisesToWait(cluster, "The cluster");
         }
     }
 
@@ -67,7 +67,7 @@ class FailoverAdviceIT {
             await().atMost(DETECTION).until(() -> {
                 String out = Run.of("doctor", uri(cluster)).out();
                 assertThat(out).doesNotContain(MANUAL_STEPS);
-                return out.contains("Wait: the cluster will fail over");
+                return out.contains("Wait. The cluster will fail over");
             });
         }
     }
@@ -83,8 +83,44 @@ class FailoverAdviceIT {
 
             assertThat(Run.of("doctor", uri(cluster)).out())
                     .contains(
-                            "a majority of the primaries must be up, but 2 of 3 are down", "CLUSTER FAILOVER TAKEOVER")
-                    .doesNotContain("Wait:");
+                            "a majority of the primaries, and only 1 of 3 is up", "CLUSTER FAILOVER TAKEOVER")
+                    .doesNotContain("Wait.");
+        }
+    }
+
+    @Test
+    void theShortReportDoesNotSitOutTheFailover() {
+        try (LocalDeployment group = LocalRedis.sentinel().downAfter(DETECTION).start()) {
+            group.primary().kill();
+
+            assertThat(Run.of("doctor", "--format", "short", group.uri().replace("#", "?timeout=10m#")).out()).contains("Wait. ");
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aClusterReplicaThatRestartedEmptyIsNotAwaited() {
+        try (LocalDeployment cluster = LocalRedis.cluster().start()) {
+            slowDown(cluster);
+            LocalServer primary = cluster.primary(0);
+            LocalServer replica = cluster.replicas(primary).get(0);
+            primary.kill();
+            replica.restart();
+
+            await().atMost(DETECTION).untilAsserted(() -> assertThat(Run.of("doctor", uri(cluster)).out())
+                    .contains("no replica has synced since its restart", "Warning: the best replica"));
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aFormerPrimaryOfAClusterIsStillShown() {
+        try (LocalDeployment cluster = LocalRedis.cluster().start()) {
+            LocalServer primary = cluster.primary(0);
+            primary.kill();
+
+            await().atMost(DETECTION).untilAsserted(() -> assertThat(Run.of("status", uri(cluster)).out())
+                    .contains("NOTE: the cluster still lists the failed node 127.0.0.1:" + primary.port()));
         }
     }
 

@@ -169,8 +169,7 @@ class PastedReportsIT {
     @ParameterizedTest
     @MethodSource("shells")
     void theFixScriptRunsOnlyTheSafeCommands(List<String> shell) throws Exception {
-        String script = Stream.concat(
-                        FixScript.header().stream(),
+        String script = Stream.concat(FixScript.header().stream(),
                         AWKWARD.stream()
                                 .flatMap(reported -> FixScript.lines(reported, List.of(finding(reported))).stream()))
                 .collect(Collectors.joining("\n"));

@@ -257,7 +257,7 @@ class StatusIT {
             assertThat(run.code()).isEqualTo(4);
             assertThat(run.err()).contains("Cannot find a primary", "127.0.0.1:" + primary);
             assertThat(run.out())
-                    .contains("ERROR: \"Cannot find a primary", "connection refused")
+                    .contains("ERROR: primary 127.0.0.1:" + primary, "connection refused", "Wait. ")
                     .containsPattern("(?m)^primary +127.0.0.1:" + primary + " +down")
                     .containsPattern("(?m)^replica +127.0.0.1:" + replica + " +up");
 

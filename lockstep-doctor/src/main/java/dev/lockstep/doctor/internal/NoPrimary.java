@@ -19,13 +19,11 @@ public final class NoPrimary {
     /** Describes the outage of a shard, which is named only in a cluster. */
     public static Message describe(Shard shard, boolean cluster) {
         Node primary = shard.primary();
-        Message problem = primary == null
-                ? Message.of("doctor.no-primary.none")
-                : Message.of(
-                        "doctor.no-primary.unreachable",
-                        primary.address(),
-                        Objects.requireNonNullElse(primary.problemMessage(), Message.EMPTY));
-        return inShard(shard, cluster, problem);
+        if (primary == null) {
+            return inShard(shard, cluster, Message.of("doctor.no-primary.none"));
+        }
+        Message cause = Objects.requireNonNullElse(primary.problemMessage(), Message.EMPTY);
+        return inShard(shard, cluster, primary.cause().isOutOfReach() ? Message.of("doctor.no-primary.unreachable", primary.address(), cause) : Message.of("doctor.no-primary.unavailable", primary.address(), cause));
     }
 
     /** In a cluster, puts the shard's slots or name before a problem. */
