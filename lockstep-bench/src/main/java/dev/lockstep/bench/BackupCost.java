@@ -27,9 +27,9 @@ public final class BackupCost {
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("primary's CPU, s", 2, true),
-            new ResultTable.Column("its forks", 0, false),
+            new ResultTable.Column("primary forks", 0, false),
             new ResultTable.Column("replica's CPU, s", 2, false),
-            new ResultTable.Column("its forks", 0, false),
+            new ResultTable.Column("replica forks", 0, false),
             new ResultTable.Column("writes/s", 0, false),
             new ResultTable.Column("Lockstep's CPU, s", 2, false),
             new ResultTable.Column("Lockstep's peak memory, MB", 0, false));
@@ -37,7 +37,7 @@ public final class BackupCost {
     /** The kind of backup that runs during a round's writes. */
     private enum BackupMethod {
         LOCKSTEP("Lockstep"),
-        BGSAVE("BGSAVE at the primary"),
+        BGSAVE("BGSAVE on the primary"),
         NO_BACKUP("No backup");
 
         private final String title;

@@ -72,10 +72,10 @@ public final class ClientCost {
         }
         double infos = Ratios.median(Arrays.stream(lockstepCosts).map(Cost::infos));
         double baselineInfos = Ratios.median(Arrays.stream(lettuceCosts).map(Cost::infos));
-        out.printf(Locale.ROOT, "| `INFO` for each read | %.3f | %.3f | |%n", infos, baselineInfos);
+        out.printf(Locale.ROOT, "| `INFO` calls per read | %.3f | %.3f | |%n", infos, baselineInfos);
         row(
                 out,
-                "Microseconds of the server in commands, for each read",
+                "Server command time per read, µs",
                 Ratios.median(Arrays.stream(lockstepCosts).map(Cost::micros)),
                 Ratios.median(Arrays.stream(lettuceCosts).map(Cost::micros)));
     }
@@ -121,7 +121,7 @@ public final class ClientCost {
                 String kind = deployments.get(i / 2).sentinels().isEmpty() ? "cluster of 6 nodes" : "Sentinel";
                 row(
                         out,
-                        "Milliseconds of processor time a second while idle, " + kind,
+                        "Idle CPU time in ms/s, " + kind,
                         1e3 * (after[i] - before[i]) / measureSeconds,
                         1e3 * (after[i + 1] - before[i + 1]) / measureSeconds);
             }

@@ -188,7 +188,7 @@ public final class CopyScale {
         rounds.put("The target", target);
         results.add(new ResultTable(
                 format("%,d SETs of %d bytes", writes, VALUE_BYTES),
-                List.of(new Column("CPU for a write, µs", 2, true)),
+                List.of(new Column("CPU per write, µs", 2, true)),
                 rounds));
     }
 
@@ -199,7 +199,7 @@ public final class CopyScale {
             warmUp(few);
             results.compare(
                     format("%,d SETs/s in pipelines of %d", RATE, PIPELINE),
-                    List.of(new Column("copier's CPU for a write, µs", 2, true), new Column("target's, µs", 2, false)),
+                    List.of(new Column("sync CPU per write, µs", 2, true), new Column("target CPU per write, µs", 2, false)),
                     List.of(many, few),
                     Copy::toString,
                     copy -> copy.write(scaled(4 * RATE), RATE));
@@ -231,10 +231,10 @@ public final class CopyScale {
             results.add(new ResultTable(
                     format("%,d SETs/s; the JVM assumes 8 processors", RATE),
                     List.of(
-                            new Column("busiest thread, % of the copier's CPU", 0, false),
-                            new Column("busiest of a shard, %", 0, false),
-                            new Column("of the source's streams, %", 0, false),
-                            new Column("of the target's connections, %", 0, false)),
+                            new Column("busiest thread, % of sync CPU", 0, false),
+                            new Column("busiest shard thread, %", 0, false),
+                            new Column("busiest source reader, %", 0, false),
+                            new Column("busiest target I/O thread, %", 0, false)),
                     Map.of(copy.toString(), rounds)));
         }
     }
@@ -267,8 +267,8 @@ public final class CopyScale {
                     "Full copy of strings",
                     List.of(
                             new Column("seconds", 2, true),
-                            new Column("copier's CPU, s", 2, false),
-                            new Column("copier's peak memory, MB", 0, false)),
+                            new Column("process CPU, s", 2, false),
+                            new Column("process peak memory, MB", 0, false)),
                     List.of(
                             new Scenario(lockstep, large.primary(), 10 * keys),
                             new Scenario(lockstep, small.primary(), keys),
@@ -312,7 +312,7 @@ public final class CopyScale {
                         "%,d SETs of %d bytes and %,d of 10 KB for each shard",
                         scaled(5_000), VALUE_BYTES, scaled(2_000)),
                 List.of(
-                        new Column("copier's peak memory, MB", 0, true),
+                        new Column("process peak memory, MB", 0, true),
                         new Column("seconds to catch up", 1, false),
                         new Column("new full copies", 0, false)),
                 rounds));

@@ -66,11 +66,11 @@ public final class CutOverDowntime {
             source.primary().command("ACL", "SETUSER", "default", "-psync", "-sync");
             out.printf(
                     Locale.ROOT,
-                    "%s; %,d writes per second; %d ms to each side.%n%n",
+                    "%s; %,d writes per second; %d ms round trip to source and target.%n%n",
                     source.serverVersion(),
                     options.number("--rate"),
                     options.number("--distance"));
-            out.println("| Keys | Way | Cut-overs | Median downtime, s | Longest, s |");
+            out.println("| Keys | Method | Cut-overs | Median downtime, s | Longest, s |");
             out.println("|---|---|---|---|---|");
             CutOverDowntime bench = new CutOverDowntime(source, target, options);
             int keys = options.number("--keys");

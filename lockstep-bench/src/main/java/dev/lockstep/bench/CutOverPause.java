@@ -27,7 +27,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 public final class CutOverPause {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "short cut-overs per key count", 15, 1),
+            new Options.Spec("--rounds", "default cut-overs per key count", 15, 1),
             new Options.Spec("--every", "also run a cut-over with --compare-paused every N rounds", 5, 1),
             new Options.Spec("--keys", "smallest key count", 6_000, 1),
             new Options.Spec("--sizes", "number of key counts, each ten times the previous one", 3, 1),

@@ -150,7 +150,7 @@ public final class DatabaseCosts {
             throws InterruptedException, IOException, SQLException {
         fill(caches);
         results.compare(
-                "hit beside a follower, 1 caller",
+                "cache hit with change log invalidation, 1 caller",
                 COLUMNS,
                 caches,
                 ProductCache::name,

@@ -69,9 +69,9 @@ public final class DrillTotals {
     private void appendClients() {
         Map<String, List<JsonNode>> clients = appendViolationTable("clients", "violations");
         row("Calls", clients, "calls");
-        row("Calls that failed", clients, "callsFailed");
+        row("Failed calls", clients, "callsFailed");
         row(
-                "Durable writes that were not confirmed in time",
+                "Durable writes not confirmed in time",
                 clients,
                 client -> Math.max(0, client.required("unconfirmed").asLong()));
     }
@@ -79,8 +79,8 @@ public final class DrillTotals {
     private void appendCaches() {
         Map<String, List<JsonNode>> caches = appendViolationTable("caches", "disagreements");
         row("Reads", caches, "reads");
-        row("Reads that a replica of the database answered", caches, "readsFromReplica");
-        row("Old values among them that are excused", caches, "oldReadsExcused");
+        row("Reads served by a database replica", caches, "readsFromReplica");
+        row("Permitted stale reads from a database replica", caches, "oldReadsExcused");
         row("Reads from a near cache", caches, "nearHits");
         row("Refreshes", caches, "refreshes");
         row("Commits", caches, "commits");
@@ -108,9 +108,9 @@ public final class DrillTotals {
         Map<String, List<JsonNode>> lockstepCaches = new LinkedHashMap<>(caches);
         lockstepCaches.keySet().retainAll(faults.get(0).required("backMillis").propertyNames());
         appendHeader(
-                "Writers after " + faults.size() + " faults of the database", List.copyOf(lockstepCaches.keySet()));
+                "Write recovery after " + faults.size() + " database faults", List.copyOf(lockstepCaches.keySet()));
         row(
-                "Faults after which they missed their 2 s",
+                "Recoveries that missed the 2 s target",
                 lockstepCaches.keySet().stream()
                         .map(cache -> number(faults.stream()
                                 .filter(fault -> recoveryMillis(fault, cache)
@@ -118,11 +118,11 @@ public final class DrillTotals {
                                 .count()))
                         .toList());
         row(
-                "Later than without a cache after a fault that came alone, ms (most)",
+                "Extra recovery time vs. no cache after a single fault, ms (max)",
                 lockstepCaches.keySet().stream()
                         .map(cache -> maxRecoveryDelay(faults, cache))
                         .toList());
-        row("Transactions refused after the 2 s", lockstepCaches, "transactionsRefused");
+        row("Transactions rejected after the 2 s target", lockstepCaches, "transactionsRefused");
     }
 
     /** How long the cache's writers took to recover from the fault; {@code Long.MAX_VALUE} if the drill ended first. */
@@ -136,7 +136,7 @@ public final class DrillTotals {
                 .filter(fault -> fault.required("alone").asBoolean())
                 .toList();
         if (alone.stream().anyMatch(fault -> recoveryMillis(fault, cache) == Long.MAX_VALUE)) {
-            return "not back";
+            return "not recovered";
         }
         return alone.stream()
                 .map(fault -> Math.max(
@@ -165,7 +165,7 @@ public final class DrillTotals {
         Map<String, List<JsonNode>> subjects = grouped(field, "name");
         appendHeader("", List.copyOf(subjects.keySet()));
         row(
-                "Drills with a broken promise",
+                "Drills with a violated guarantee",
                 subjects,
                 subject -> verdict(subject).equals("INVALID") ? 1 : 0);
         List<String> promises = subjects.values().stream()
@@ -191,13 +191,13 @@ public final class DrillTotals {
         boolean neverChecked = results.stream()
                 .allMatch(result -> result.path("judged").isObject()
                         && result.path("judged").path(promise).asLong(0) == 0);
-        return count == 0 && neverChecked ? "not judged" : number(count);
+        return count == 0 && neverChecked ? "not checked" : number(count);
     }
 
     private void appendCopies() {
-        text.append(" The sources took %s writes. The drills killed `sync` %s times, %s of them during a full copy."
+        text.append(" The sources received %s writes. The drills killed `sync` %s times, %s of them during a full copy."
                 .formatted(sum(drills, "writes"), sum(drills, "kills"), sum(drills, "killsInFullCopy")));
-        appendHeader("The drills looked for", List.of("Examined", "Found"));
+        appendHeader("Check", List.of("Examined", "Found"));
         grouped("findings", "label")
                 .forEach((check, findings) ->
                         row(capitalised(check), List.of(sum(findings, "judged"), sum(findings, "found"))));

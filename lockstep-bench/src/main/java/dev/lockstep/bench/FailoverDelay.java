@@ -127,7 +127,7 @@ public final class FailoverDelay {
         outagesMillis.add((successAtNanos.get() - killedAtNanos) / 1_000_000);
         System.err.printf(
                 Locale.ROOT,
-                "failover %2d: writable after %5d ms, first held call succeeds %6.1f ms later%n",
+                "failover %2d: writable after %5d ms, first waiting call succeeds %6.1f ms later%n",
                 number,
                 (writableAtNanos.get() - killedAtNanos) / 1_000_000,
                 (successAtNanos.get() - writableAtNanos.get()) / 1e6);

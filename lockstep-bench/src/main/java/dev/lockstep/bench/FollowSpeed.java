@@ -103,12 +103,12 @@ public final class FollowSpeed {
                 PriceTable table = new PriceTable(Math.max(rows, 4 * options.number("--commits")))) {
             Results results = new Results(
                     "follow",
-                    options.number("--commits") + " commits of one row, and one of " + rows + " rows; "
+                    options.number("--commits") + " single-row commits, and one commit of " + rows + " rows; "
                             + redis.serverVersion() + " and " + table.version(),
                     options,
                     out);
             results.compare(
-                    "from the commit to the deletion",
+                    "Invalidation latency (commit to eviction)",
                     COLUMNS,
                     deleters,
                     Deleter::name,

@@ -26,8 +26,8 @@ public final class FullCopy {
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("keys/s", 0, false),
             new ResultTable.Column("seconds", 2, true),
-            new ResultTable.Column("copier's CPU, s", 2, false),
-            new ResultTable.Column("copier's peak memory, MB", 0, false),
+            new ResultTable.Column("process CPU, s", 2, false),
+            new ResultTable.Column("process peak memory, MB", 0, false),
             new ResultTable.Column("target's CPU, s", 2, false));
 
     /** The most bookkeeping keys that a copy stores in a target that is not a cluster. */
@@ -47,7 +47,7 @@ public final class FullCopy {
         int heapMegabytes = options.number("--heap");
         List<CopyMethod> methods = List.<CopyMethod>of(
                         new LockstepCopy(heapMegabytes),
-                        new NativeCopy("REPLICAOF, as by default", "disabled"),
+                        new NativeCopy("REPLICAOF, default settings", "disabled"),
                         new NativeCopy("REPLICAOF, repl-diskless-load swapdb", "swapdb"),
                         new ProcessCopy("redis-replicator", ReplicatorCopier.class, heapMegabytes))
                 .subList(0, Math.min(4, options.number("--ways")));

@@ -80,7 +80,7 @@ public final class KeyByKeyLatency {
                 String.format(Locale.ROOT, "%,d commands/s", options.number("--rate")),
                 COLUMNS,
                 List.of(true, false),
-                withCopy -> withCopy ? "Key by key, with CLIENT TRACKING" : "No copy",
+                withCopy -> withCopy ? "Key by key, with CLIENT TRACKING" : "No sync",
                 withCopy -> withCopy ? roundWithCopy() : round(new double[0]));
         double[] counted = lagsMillis.stream()
                 .skip(options.number("--warmups"))
@@ -158,7 +158,7 @@ public final class KeyByKeyLatency {
                         / ((after.sampledAtNanos() - before.sampledAtNanos()) / 1e9)
             };
         } catch (ExecutionException e) {
-            throw new IllegalStateException("The application failed", e);
+            throw new IllegalStateException("The load generator failed", e);
         } finally {
             threads.shutdownNow();
         }

@@ -22,9 +22,9 @@ public final class KeyTools {
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("seconds", 2, true),
-            new ResultTable.Column("own CPU, s", 2, true),
+            new ResultTable.Column("client CPU, s", 2, true),
             new ResultTable.Column("servers' CPU, s", 2, true),
-            new ResultTable.Column("commands a key", 1, false));
+            new ResultTable.Column("commands per key", 1, false));
 
     private static final int HEAP_MEGABYTES = 256;
 

@@ -46,7 +46,7 @@ record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
         int calls = lockstepRounds.stream().mapToInt(round -> round.length).sum();
         return text
                 + format(
-                        "\nEach client made %,d calls, so %,d of them lie above its 99.9%% figure.",
+                        "\nEach client made %,d calls, so %,d were slower than its 99.9th percentile.",
                         calls, calls / 1_000)
                 + (behind.isEmpty() ? " Every client kept up with the rate." : behind) + "\n";
     }

@@ -76,8 +76,8 @@ public final class NearCacheHits {
             hits.fill();
             redisson.fill(hits.keys);
             List<NamedCache> others = List.of(
-                    new NamedCache("Caffeine bounded by size and age", hits.bySizeAndAge::getIfPresent),
-                    new NamedCache("Caffeine bounded by size", hits.bySize::getIfPresent),
+                    new NamedCache("Caffeine with size limit and TTL", hits.bySizeAndAge::getIfPresent),
+                    new NamedCache("Caffeine with size limit", hits.bySize::getIfPresent),
                     new NamedCache(RedissonLocalMaps.BY_OBJECT, redisson.byObject()::get),
                     new NamedCache(RedissonLocalMaps.IN_CAFFEINE, redisson.inCaffeine()::get));
             for (int threads : new int[] {1, 2}) {

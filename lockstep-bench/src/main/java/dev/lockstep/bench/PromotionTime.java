@@ -57,7 +57,7 @@ public final class PromotionTime {
                 out.printf(
                         Locale.ROOT,
                         "| %s | %.2f | %.2f | **%.2f** |%n",
-                        isRunning ? "Runs" : "Has stopped",
+                        isRunning ? "Running" : "Stopped",
                         fewSeconds,
                         manySeconds,
                         manySeconds / fewSeconds);

@@ -12,8 +12,8 @@ import org.redisson.config.Config;
 /** Redisson on one server, with two maps that it caches in this process. */
 final class RedissonLocalMaps implements AutoCloseable {
 
-    static final String BY_OBJECT = "Redisson RLocalCachedMap, LRU and age, looked up by the object";
-    static final String IN_CAFFEINE = "Redisson RLocalCachedMap, kept in Caffeine, size and age";
+    static final String BY_OBJECT = "Redisson RLocalCachedMap, LRU and TTL, object as cache key";
+    static final String IN_CAFFEINE = "Redisson RLocalCachedMap, Caffeine provider, size limit and TTL";
 
     private final RedissonClient client;
     private final RLocalCachedMap<String, String> byObject;

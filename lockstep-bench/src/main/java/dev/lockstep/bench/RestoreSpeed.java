@@ -37,7 +37,7 @@ public final class RestoreSpeed {
     /** Who reads the backup. */
     private enum RestoreMethod {
         LOCKSTEP("Lockstep, into a running server"),
-        SERVER("The server, at its start");
+        SERVER("Server loading the files at startup");
 
         private final String title;
 

@@ -45,7 +45,7 @@ public final class SessionReads {
                     LettuceCalls.contender("Lockstep, replica()", cache.replica()),
                     LettuceCalls.contender("Lettuce, ReadFrom.REPLICA", replicas.sync(), replicas.async()),
                     LettuceCalls.contender("Lockstep, session()", cache.session()),
-                    LettuceCalls.contender("Lettuce, all from the primary", primary.sync(), primary.async()),
+                    LettuceCalls.contender("Lettuce, primary only", primary.sync(), primary.async()),
                     LettuceCalls.contender("Lockstep, primary()", cache.primary()));
             Keys.fill(contenders.get(0).calls().apply(1));
             RoundRunner load = new RoundRunner(options.number("--millis"));

@@ -32,9 +32,9 @@ public final class SyncLag {
             new ResultTable.Column("lag p50, ms", 1, false),
             new ResultTable.Column("p99, ms", 1, false),
             new ResultTable.Column("worst, ms", 0, false),
-            new ResultTable.Column("after the last write, ms", 0, false),
+            new ResultTable.Column("catch-up after last write, ms", 0, false),
             new ResultTable.Column("server's CPU, %", 0, false),
-            new ResultTable.Column("copier's CPU, %", 0, false));
+            new ResultTable.Column("sync CPU, %", 0, false));
 
     private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(2);
 

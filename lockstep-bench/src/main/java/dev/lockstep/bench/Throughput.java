@@ -59,7 +59,7 @@ public final class Throughput {
                     0,
                     contender -> load.run(contender, LoadShape.BUSIEST).figures());
             List<Contender> withBatches = new ArrayList<>(contenders);
-            withBatches.add(1, new Contender("Lockstep, a batch", window -> new BatchCalls(cache.primary(), window)));
+            withBatches.add(1, new Contender("Lockstep, batched", window -> new BatchCalls(cache.primary(), window)));
             for (LoadShape shape : LoadShape.forServers(servers, options.number("--shape"))) {
                 results.compare(
                         shape.name(),

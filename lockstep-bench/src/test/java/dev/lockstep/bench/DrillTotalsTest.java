@@ -29,7 +29,7 @@ class DrillTotalsTest {
                         "**1 of 3 drills were VALID.**",
                         "`lockstep drill --seed 2` was INVALID.",
                         "`lockstep drill --seed 3` was UNKNOWN.",
-                        "| Drills with a broken promise | 1 |",
+                        "| Drills with a violated guarantee | 1 |",
                         "| Own write not read | 7 |",
                         "| Calls | 1,800 |",
                         "`kill-primary` 3.");
@@ -47,7 +47,7 @@ class DrillTotalsTest {
     void aPromiseThatNoDrillJudgedDoesNotCountAsKept() {
         String unjudged = drill(1, "VALID", 0).replace("\"calls\"", "\"judged\": {}, \"calls\"");
 
-        assertThat(totals(unjudged)).contains("| Own write not read | not judged |");
+        assertThat(totals(unjudged)).contains("| Own write not read | not checked |");
     }
 
     private static String databaseDrill(long backMillis) {
@@ -64,11 +64,11 @@ class DrillTotalsTest {
     void writersAreHeldAgainstTheirTwoSeconds() {
         assertThat(totals(databaseDrill(7_000) + databaseDrill(7_400)))
                 .contains(
-                        "| Faults after which they missed their 2 s | 1 |",
-                        "ms (most) | 2,400 |",
-                        "| Transactions refused after the 2 s | 6 |",
+                        "| Recoveries that missed the 2 s target | 1 |",
+                        "ms (max) | 2,400 |",
+                        "| Transactions rejected after the 2 s target | 6 |",
                         "`stop-pod` 2.");
-        assertThat(totals(databaseDrill(-1))).contains("missed their 2 s | 1 |", "ms (most) | not back |");
+        assertThat(totals(databaseDrill(-1))).contains("missed the 2 s target | 1 |", "ms (max) | not recovered |");
     }
 
     @Test

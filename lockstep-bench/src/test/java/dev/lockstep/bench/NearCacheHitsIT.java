@@ -31,6 +31,6 @@ class NearCacheHitsIT {
                         .hasSize(2)
                         .allSatisfy(rounds -> assertThat(rounds).hasSize(2).allMatch(figures -> figures[0] > 0)));
         assertThat(text.toString(StandardCharsets.UTF_8))
-                .contains("| Caffeine bounded by size and age | ", "| Redisson RLocalCachedMap");
+                .contains("| Caffeine with size limit and TTL | ", "| Redisson RLocalCachedMap");
     }
 }

@@ -18,6 +18,6 @@ class PromotionTimeIT {
 
         PromotionTime.run(new PrintStream(text, true, StandardCharsets.UTF_8), "--rounds 1 --keys 2000".split(" ", -1));
 
-        assertThat(text.toString(StandardCharsets.UTF_8)).contains("| Runs |", "| Has stopped |");
+        assertThat(text.toString(StandardCharsets.UTF_8)).contains("| Running |", "| Stopped |");
     }
 }

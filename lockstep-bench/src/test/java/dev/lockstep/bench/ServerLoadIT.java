@@ -47,6 +47,6 @@ class ServerLoadIT {
                 "1");
 
         assertThat(text.toString(StandardCharsets.UTF_8))
-                .contains("| `INFO` for each read | 0.", "while idle, Sentinel | ");
+                .contains("| `INFO` calls per read | 0.", "Idle CPU time in ms/s, Sentinel | ");
     }
 }

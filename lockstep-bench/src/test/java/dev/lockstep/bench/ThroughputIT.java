@@ -53,7 +53,7 @@ class ThroughputIT {
         assertThat(evidence.tables()).hasSize(loads).allSatisfy(table -> {
             List<String> contenders = new ArrayList<>(List.of("Lockstep", "Lettuce", "Redisson", "Jedis"));
             if (table.load().contains("in flight")) {
-                contenders.add("Lockstep, a batch");
+                contenders.add("Lockstep, batched");
             }
             assertThat(table.rounds()).containsOnlyKeys(contenders.toArray(String[]::new));
             assertThat(table.rounds().values())

@@ -1,5 +1,6 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.doctor.Finding;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
@@ -33,6 +34,7 @@ class DocumentedJsonTest {
                 ? Arrays.stream(record.getRecordComponents())
                         .filter(field -> !field.getAccessor().isAnnotationPresent(JsonIgnore.class))
                         .filter(field -> !field.getName().endsWith("Message")) // internal, for translation
+                        .filter(field -> field.getType() != Finding.Text.class) // likewise
                         .flatMap(field -> Stream.concat(Stream.of(field.getName()), fields(field.getGenericType())))
                 : Stream.of();
     }

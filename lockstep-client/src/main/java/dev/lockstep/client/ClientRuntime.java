@@ -244,8 +244,9 @@ final class ClientRuntime {
         while (core.routes.shards().stream().anyMatch(shard -> shard.lostWrites.mayNeedRepair())) {
             if (scheduler.nowNanos() - startNanos > CLOSE_WAIT_NANOS
                     || Thread.currentThread().isInterrupted()) {
-                log.warn("Closing Lockstep while some writes are not yet on all replicas. If a failover loses them,"
-                        + " their keys are not deleted, and stale values remain until they expire");
+                log.warn("Closing Lockstep while some writes are not yet on all replicas. If a failover loses those"
+                        + " writes, Lockstep can no longer invalidate their keys, so stale values may remain until"
+                        + " they expire");
                 return;
             }
             LockSupport.parkNanos(CLOSE_WAIT_NANOS / 200);

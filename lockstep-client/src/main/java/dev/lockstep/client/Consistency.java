@@ -43,8 +43,8 @@ public final class Consistency {
      */
     public static Consistency boundedStaleness(Duration bound) {
         if (bound.isNegative() || bound.isZero()) {
-            throw new IllegalArgumentException("The staleness bound must be positive, but was " + bound
-                    + ". To read the latest data, use Consistency.primary()");
+            throw new IllegalArgumentException("The duration of boundedStaleness must be positive, but was "
+                    + bound.toMillis() + " ms. To read the latest data, use Consistency.primary()");
         }
         return new Consistency(new Freshness(Freshness.Level.BOUNDED, bound));
     }

@@ -54,7 +54,8 @@ public final class Durability {
      */
     public Durability within(Duration time) {
         if (time.isNegative() || time.isZero()) {
-            throw new IllegalArgumentException("The durability timeout must be positive, but was " + time);
+            throw new IllegalArgumentException(
+                    "The durability timeout must be positive, but was " + time.toMillis() + " ms");
         }
         return new Durability(requirement.replicas(), time);
     }

@@ -104,11 +104,12 @@ final class EventPublisher implements Events {
             counters.rollbacks.increment();
             Rollback rollback = new Rollback(shard, session, seen, replicationId);
             log.debug(
-                    "Shard {}: replication history {} may not contain {}, already seen by {}",
+                    "Shard {}: possible rollback. The new replication history {} may not contain {}, which {} had"
+                            + " already seen",
                     shard,
                     replicationId,
-                    seen == null ? "the last calls" : seen.brief(),
-                    session == null ? "the shared views" : "a session");
+                    seen == null ? "the latest writes" : "offset " + seen.brief(),
+                    session == null ? "this client" : "a session");
             notifyListeners(listener -> listener.onRollback(rollback));
         };
     }
@@ -148,7 +149,11 @@ final class EventPublisher implements Events {
 
     @Override
     public void onReplicaChanged(ReplicaEvent replica, boolean up) {
-        log.info("Shard {}: replica {} {} serve reads", replica.shard(), replica.replica(), up ? "can" : "cannot");
+        log.info(
+                "Shard {}: replica {} is {} for reads",
+                replica.shard(),
+                replica.replica(),
+                up ? "available" : "unavailable");
         notifyListeners(up ? listener -> listener.onReplicaUp(replica) : listener -> listener.onReplicaDown(replica));
     }
 
@@ -157,7 +162,7 @@ final class EventPublisher implements Events {
             try {
                 event.accept(listener);
             } catch (Throwable e) { // it must not stop the calls that wait for the failover
-                log.warn("A LockstepListener has thrown", e);
+                log.warn("A LockstepListener threw an exception", e);
             }
         }
     }

@@ -46,7 +46,9 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
 
         @Override
         public String toString() {
-            return keyText() + (position == null ? "" : " at " + position.brief()) + (certain ? "" : " perhaps");
+            return keyText()
+                    + (position == null ? "" : " at " + position.brief())
+                    + (certain ? "" : " (possibly lost)");
         }
     }
 
@@ -71,37 +73,51 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
     /** A summary for logs: the number of writes, and the first keys. These are shortened, since a key may hold a session's ID. */
     @Override
     public String toString() {
-        if (writes.isEmpty() && (confirmedToo || forgotten > 0)) {
-            return "Lockstep cannot confirm that shard " + shard + " still has "
-                    + (confirmedToo
-                            ? "its earlier writes"
-                            : forgotten + (forgotten == 1 ? " earlier write" : " earlier writes"))
-                    + ", and cannot list the affected keys. After a restart, the shard has only the data that was"
-                    + " saved to disk"
-                    + (confirmedToo
-                            ? ". After a failover, it may lack the keys of slots that had just moved to it"
-                            : "");
+        if (writes.isEmpty()) {
+            return confirmedToo || forgotten > 0 ? describeUnlisted() : "No writes were lost in shard " + shard;
         }
+        String summary = describeCounts() + " lost in shard " + shard + describeKeys();
+        if (forgotten > 0) {
+            summary += ". Up to " + count(forgotten, "earlier write") + " with unknown keys may also have been lost";
+        }
+        if (confirmedToo) {
+            summary += ". Even fully replicated writes may be missing, because a server restarted with older data,"
+                    + " slots had just moved to the shard, or the new primary's replication history is unknown";
+        }
+        return summary;
+    }
+
+    private String describeUnlisted() {
+        return "Shard " + shard + " may have lost "
+                + (confirmedToo ? "earlier writes" : "up to " + count(forgotten, "earlier write"))
+                + "; the affected keys are unknown. A restarted server keeps only the data that it had saved to disk"
+                + (confirmedToo ? ", and a promoted replica may lack the keys of recently migrated slots" : "");
+    }
+
+    /** The words before "lost", such as "2 writes were" or "1 write may have been". */
+    private String describeCounts() {
+        long certain = writes.stream().filter(Write::certain).count();
+        long uncertain = writes.size() - certain;
+        if (certain == 0) {
+            return count(uncertain, "write") + " may have been";
+        }
+        String definite = count(certain, "write") + (certain == 1 ? " was" : " were");
+        return uncertain == 0 ? definite : definite + " lost and " + uncertain + " more may have been";
+    }
+
+    private String describeKeys() {
         List<String> keys = writes.stream()
                 .map(Write::keyText)
+                .filter(key -> !key.isEmpty())
                 .distinct()
                 .limit(6)
                 .map(key -> shorten(key).replaceAll("\\p{Cc}", "?"))
                 .toList();
         String examples = keys.size() > 5 ? String.join(", ", keys.subList(0, 5)) + ", …" : String.join(", ", keys);
-        long certainCount = writes.stream().filter(Write::certain).count();
-        boolean anyUncertain = certainCount < writes.size();
-        String summary = writes.size() + (writes.size() == 1 ? " write" : " writes")
-                + (anyUncertain ? " possibly" : "") + " lost in shard "
-                + shard
-                + (writes.isEmpty() ? "" : " (" + examples + ")")
-                + (anyUncertain ? ", " + certainCount + " of them definitely" : "")
-                + (forgotten == 0 ? "" : ", plus " + forgotten + " with unknown keys");
-        return confirmedToo
-                ? summary
-                        + "; fully replicated writes may also be lost: a server restarted with older data, slots had"
-                        + " just moved to the shard, or Lockstep cannot verify that the new replication history"
-                        + " continues the old one"
-                : summary;
+        return keys.isEmpty() ? "" : (keys.size() == 1 ? " (key: " : " (keys: ") + examples + ")";
+    }
+
+    private static String count(long number, String noun) {
+        return number + " " + noun + (number == 1 ? "" : "s");
     }
 }

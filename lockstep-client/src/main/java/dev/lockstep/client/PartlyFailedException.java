@@ -26,8 +26,9 @@ public final class PartlyFailedException extends RedisException {
     }
 
     private static String formatMessage(String command, int parts, List<Failure> failures) {
-        return command + " failed in " + failures.size() + " of its " + parts
-                + " parts; the remaining parts were executed. Failures: "
+        return command + " was split by slot or shard, and " + failures.size() + " of " + parts
+                + (parts == 1 ? " part" : " parts") + " failed"
+                + (failures.size() < parts ? "; the remaining parts were executed" : "") + ". Failures: "
                 + failures.stream()
                         .limit(3)
                         .map(failure -> failure.about() + ": " + failure.why().getMessage())

@@ -15,6 +15,6 @@ public record UnsafeSetting(NodeAddress node, String name, String value, String 
 
     @Override
     public String toString() {
-        return node + " has " + name + " " + value + ": " + consequence;
+        return "Unsafe setting on " + node + ": with " + name + " " + value + ", " + consequence;
     }
 }

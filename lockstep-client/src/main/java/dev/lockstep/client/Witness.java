@@ -101,14 +101,13 @@ public final class Witness<K, V> {
         EncodedRequest request = EncodedRequest.of(command);
         if (traits.blocks(request)) {
             throw new UnsupportedOperationException(command.getType()
-                    + " may block on the server, so Lockstep cannot determine the replication history in which it"
-                    + " completes. Call it on a View instead");
+                    + " is a blocking command, which Witness does not support. Run it through Lockstep.primary()"
+                    + " instead");
         }
         int slot = routes.isCluster() ? slotOf(command, request) : Call.NO_CLUSTER;
         if (slot == -1) {
             throw new RefusedException(command.getType()
-                    + " was not sent: it has no key, so Lockstep cannot determine which shard's replication"
-                    + " history applies");
+                    + " was not sent: in a cluster, Witness requires a command with a key to determine the shard");
         }
         return dispatcher.newCall(command, request, traits, slot);
     }

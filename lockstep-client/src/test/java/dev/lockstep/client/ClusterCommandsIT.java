@@ -146,7 +146,7 @@ class ClusterCommandsIT {
                         assertThat(e.failures())
                                 .isNotEmpty()
                                 .allSatisfy(failure -> assertThat(failure.why()).hasMessageContaining("OOM"));
-                        assertThat(e).hasMessageStartingWith("MSET failed in ").hasMessageContaining("key-");
+                        assertThat(e).hasMessageMatching("(?s)MSET was split .* failed.*key-.*");
                     });
         } finally {
             full.command("CONFIG", "SET", "maxmemory", "0");

@@ -190,8 +190,8 @@ class CommandsIT {
 
         assertThatThrownBy(shared::multi)
                 .isInstanceOf(UnsupportedOperationException.class)
-                .hasMessage(
-                        "MULTI is not allowed on a shared view: it needs a dedicated connection: use Lockstep.exclusive()");
+                .hasMessage("MULTI is not allowed on a shared connection: it requires a dedicated connection. Use"
+                        + " Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.watch("key")).hasMessageContaining("Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.select(3)).hasMessageContaining("Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.waitForReplication(1, 10)).hasMessageContaining("Lockstep.exclusive()");
@@ -344,8 +344,8 @@ class CommandsIT {
 
         assertThatThrownBy(() -> view.sync().get("foo"))
                 .isInstanceOf(NotSentException.class)
-                .hasMessage(
-                        "GET was not sent: this Lockstep instance is closed. Create a new instance, or close this one later");
+                .hasMessage("GET was not sent: this Lockstep instance is closed. Close it only after its last call, or"
+                        + " create a new instance");
         assertThatThrownBy(other::exclusive)
                 .isInstanceOf(NotSentException.class)
                 .hasMessageContaining("closed");
@@ -377,7 +377,7 @@ class CommandsIT {
         for (RedisFuture<?> future : failing) {
             assertThatThrownBy(() -> future.get(10, TimeUnit.SECONDS))
                     .isInstanceOf(ExecutionException.class)
-                    .hasMessageMatching("(?s).*(its arguments cannot be encoded|its codec cannot decode it).*");
+                    .hasMessageMatching("(?s).*(its arguments cannot be encoded|the codec cannot decode it).*");
         }
         assertThat(cache.primary().sync().get("key")).isNull();
     }

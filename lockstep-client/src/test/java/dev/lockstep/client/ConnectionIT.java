@@ -128,7 +128,7 @@ class ConnectionIT {
             LocalServer server = retired.dataNodes().get(0);
             assertThat(server.command("INFO", "replication")).asString().contains("role:slave");
             assertThat(log.lines())
-                    .filteredOn(line -> line.contains(" reached " + server.host() + ":" + server.port() + ","))
+                    .filteredOn(line -> line.contains(" executed on " + server.host() + ":" + server.port() + ","))
                     .singleElement()
                     .asString()
                     .startsWith("REPLICAOF");

@@ -105,7 +105,7 @@ class DurableWritesIT {
             assertThat(failure)
                     .hasMessageContaining("SET was executed by the primary of shard mymaster, but not confirmed by all")
                     .hasMessageContaining("within its timeout of 1 s")
-                    .hasMessageContaining("confirmed by 127.0.0.1:" + other.port());
+                    .hasMessageContaining("confirmed only by 127.0.0.1:" + other.port());
             assertThat(cache.primary().sync().get("key")).isEqualTo("all");
         } finally {
             frozen.resume();
@@ -142,7 +142,7 @@ class DurableWritesIT {
             writing(ALL).set("key", "value");
             assertThat(notDurable(
                             () -> writing(Durability.replicas(2).within(SHORT)).set("key", "value")))
-                    .hasMessageContaining("not counted (never promoted): 127.0.0.1:" + barred.port());
+                    .hasMessageContaining("cannot be promoted do not count: 127.0.0.1:" + barred.port());
         } finally {
             barred.resume();
         }

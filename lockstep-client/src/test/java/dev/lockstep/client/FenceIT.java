@@ -109,7 +109,7 @@ class FenceIT {
 
             assertThatThrownBy(() -> unanswered.get(15, TimeUnit.SECONDS))
                     .hasCauseInstanceOf(OutcomeUnknownException.class)
-                    .hasMessageContaining("does not allow CLIENT KILL");
+                    .hasMessageContaining("CLIENT KILL of that connection, which the server does not allow");
             deliver(held);
         }
     }

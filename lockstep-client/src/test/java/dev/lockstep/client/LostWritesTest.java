@@ -16,10 +16,13 @@ class LostWritesTest {
         LostWrites.Write lost = new LostWrites.Write(UTF_8.encode("a"), null, true, false);
         LostWrites.Write doubtful = new LostWrites.Write(UTF_8.encode("b"), null, false, false);
 
-        assertThat(new LostWrites("s", "h", List.of(lost, lost), 0, false)).hasToString("2 writes lost in shard s (a)");
+        assertThat(new LostWrites("s", "h", List.of(lost, lost), 0, false))
+                .hasToString("2 writes were lost in shard s (key: a)");
+        assertThat(new LostWrites("s", "h", List.of(doubtful), 0, false))
+                .hasToString("1 write may have been lost in shard s (key: b)");
         assertThat(new LostWrites("s", "h", List.of(lost, doubtful), 0, true).toString())
-                .startsWith("2 writes possibly lost in shard s (a, b), 1 of them definitely;")
-                .contains("or Lockstep cannot verify that");
+                .startsWith("1 write was lost and 1 more may have been lost in shard s (keys: a, b).")
+                .contains("Even fully replicated writes may be missing");
     }
 
     @ParameterizedTest
@@ -38,7 +41,7 @@ class LostWritesTest {
         LostWrites.Write write = new LostWrites.Write(UTF_8.encode(key), null, true, false);
 
         assertThat(new LostWrites("s", "h", List.of(write), 0, false).toString())
-                .endsWith("(" + shown + ")");
+                .endsWith("(key: " + shown + ")");
         assertThat(write.keyText()).isEqualTo(key);
     }
 }

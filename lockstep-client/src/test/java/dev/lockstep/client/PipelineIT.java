@@ -114,7 +114,7 @@ class PipelineIT {
             pipeline.setTimeout(Duration.ofMillis(50));
             assertThatThrownBy(() -> pipeline.sync().set("late", "x"))
                     .isInstanceOf(NotSentException.class)
-                    .hasMessageContaining("it did not reach the front of the queue");
+                    .hasMessageContaining("it was still queued behind other calls");
 
             first.cancel(true);
 

@@ -54,7 +54,7 @@ class SwitchoverIT {
             }
             assertThatThrownBy(() -> cache.switchover(at(redis.primary()).toString()))
                     .isInstanceOf(SwitchoverException.class)
-                    .hasMessageContaining("is the primary of mymaster already");
+                    .hasMessageContaining("is already the primary of mymaster");
         }
     }
 

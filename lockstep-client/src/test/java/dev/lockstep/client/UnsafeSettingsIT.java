@@ -42,9 +42,9 @@ class UnsafeSettingsIT {
                     .containsExactlyInAnyOrderElementsOf(
                             redis.dataNodes().stream().map(node -> node.port()).toList());
             assertThat(reported.get(0))
-                    .hasToString(reported.get(0).node()
-                            + " has replica-ignore-maxmemory no: a replica evicts keys that its primary"
-                            + " still has, and does not report which. Set it to yes");
+                    .hasToString("Unsafe setting on " + reported.get(0).node()
+                            + ": with replica-ignore-maxmemory no, a replica evicts keys that its primary"
+                            + " still has, so reads can miss existing keys. Change the setting to yes");
             assertThat(cache.primary().sync().ping()).isEqualTo("PONG");
         }
     }

@@ -152,6 +152,6 @@ class WitnessOnClusterIT {
         assertThatThrownBy(() -> reported(
                         witness.proven(new Command<>(CommandType.DBSIZE, new IntegerOutput<>(StringCodec.UTF8), null))))
                 .hasCauseInstanceOf(RefusedException.class)
-                .hasMessageContaining("has no key");
+                .hasMessageContaining("requires a command with a key");
     }
 }

@@ -28,7 +28,6 @@ record FailoverForecast(Kind kind, Message advice) {
         BLOCKED
     }
 
-    static final String WAIT_ID = "doctor.failover.wait";
     /** From the detection of a failure to the promotion, if the first election succeeds. */
     private static final long ELECTION_MILLIS = 2_000;
     /** Longer than Sentinel's election timeout. After a failed election the next one is minutes away. */

@@ -136,11 +136,11 @@ final class OutageFixes {
         String group = Objects.requireNonNull(facts.deployment().primaryName());
         String failoverCommand =
                 facts.cli().atSentinel(sentinel.address(), "SENTINEL FAILOVER " + RedisCli.quoted(group));
-        String originalDownAfter = sentinel.masterFields().text(SentinelRules.DOWN_AFTER);
+        String originalDownAfter = sentinel.masterFields().text(Sentinel.DOWN_AFTER);
         return originalDownAfter.isEmpty()
                 ? failoverCommand
-                : sentinel.setCommand(SentinelRules.DOWN_AFTER, "86400000") + "; sleep 1; " + failoverCommand
-                        + "; sleep 3; " + sentinel.setCommandWithRetry(SentinelRules.DOWN_AFTER, originalDownAfter);
+                : sentinel.setCommand(Sentinel.DOWN_AFTER, "86400000") + "; sleep 1; " + failoverCommand
+                        + "; sleep 3; " + sentinel.setCommandWithRetry(Sentinel.DOWN_AFTER, originalDownAfter);
     }
 
     private static FixText promoteCommands(ObservedFacts facts, Server best, List<Server> replicas) {

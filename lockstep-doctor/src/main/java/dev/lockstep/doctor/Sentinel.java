@@ -24,7 +24,9 @@ record Sentinel(
         Fields masterFields,
         String quorumError) {
 
-    Location where() {
+    static final String DOWN_AFTER = "down-after-milliseconds";
+
+ Location where() {
         return queryStatus.where();
     }
 

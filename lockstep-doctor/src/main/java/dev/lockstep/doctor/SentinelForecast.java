@@ -31,7 +31,7 @@ final class SentinelForecast {
 
     static Optional<FailoverForecast> of(ObservedFacts facts, ShardServers shard) {
         List<Sentinel> sentinels = facts.sentinels().stream()
-                .filter(sentinel -> sentinel.masterFields().values().containsKey(SentinelRules.DOWN_AFTER))
+                .filter(sentinel -> sentinel.masterFields().values().containsKey(Sentinel.DOWN_AFTER))
                 .toList();
         if (sentinels.isEmpty()) {
             return Optional.empty();
@@ -106,7 +106,7 @@ final class SentinelForecast {
         Fields master = sentinel.masterFields();
         long millis = hasFlag(sentinel, "s_down")
                 ? -master.number("s-down-time", 0)
-                : master.number(SentinelRules.DOWN_AFTER, 0) - silenceMillis(sentinel);
+                : master.number(Sentinel.DOWN_AFTER, 0) - silenceMillis(sentinel);
         return sentinel.info().is("sentinel_tilt", "1")
                 ? Math.max(millis, 1_000 * (TILT_SECONDS - sentinel.info().number("sentinel_tilt_since_seconds", 0)))
                 : millis;

@@ -3,6 +3,7 @@ package dev.lockstep.doctor;
 import java.util.TreeMap;
 import java.util.Map;
 import static dev.lockstep.doctor.Query.INFO;
+import static dev.lockstep.doctor.Sentinel.DOWN_AFTER;
 import static dev.lockstep.doctor.Query.SENTINEL_CKQUORUM;
 import static dev.lockstep.doctor.Query.SENTINEL_MASTER;
 
@@ -27,7 +28,6 @@ import java.util.stream.Stream;
  */
 final class SentinelRules {
 
-    static final String DOWN_AFTER = "down-after-milliseconds";
     private static final int MIN_SENTINELS = 3;
     /** How long a sentinel may take to connect to a new primary. */
     private static final long SLOW_TO_CONNECT_MILLIS = 1_000;

@@ -10,15 +10,15 @@ public enum Anomaly {
     OWN_WRITE_NOT_READ("read-your-writes violation", "A session read a value older than its own last write."),
     READ_WENT_BACK("non-monotonic read", "A session read a value older than one it had already read."),
     STALENESS_EXCEEDED(
-            "staleness bound exceeded", "A read missed an acknowledged write older than the staleness bound."),
+            "staleness bound exceeded", "A read returned data older than the configured maximum staleness."),
     NEAR_CACHE_TOO_OLD(
-            "near-cache value too old", "A near cache missed an acknowledged write older than its staleness bound."),
+            "near-cache value too old", "A near cache returned data older than the configured maximum staleness."),
     ROLLBACK_NOT_REPORTED(
             "rollback not reported",
             "A failover rolled back data that a session had seen, and the client did not report it."),
     OLDER_VALUE_RETURNED(
             "stale read from the primary",
-            "The primary returned a value older than a confirmed write that no failover had lost."),
+            "The primary returned a value older than a confirmed write, and no failover explains it."),
     CONFIRMED_WRITE_LOST(
             "confirmed write lost",
             "A write was lost after all replicas had confirmed it, or after one replica had confirmed it and only"

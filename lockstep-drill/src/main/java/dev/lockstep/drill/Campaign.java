@@ -73,7 +73,7 @@ public final class Campaign {
         // The "story" is the default drill, whose fault schedule is fixed.
         DrillSettings.require(
                 !settings.isStory(),
-                "The default drill has a fixed schedule; specify a seed or a duration to run a campaign");
+                "A campaign (a series of drills) requires a random fault schedule; specify a seed or a duration");
     }
 
     /** As {@link #Campaign(DrillSettings, int, Path, DrillListener)}, for copy drills. */
@@ -87,7 +87,7 @@ public final class Campaign {
     }
 
     private Campaign(long firstSeed, int count, Path folder, LongFunction<PlannedDrill> drillForSeed) {
-        DrillSettings.require(count >= 1, "A campaign must have at least 1 drill, but got " + count);
+        DrillSettings.require(count >= 1, "--campaign must be at least 1, but was " + count);
         this.firstSeed = firstSeed;
         this.count = count;
         this.folder = folder;

@@ -140,12 +140,10 @@ public record CopyDrillSettings(
         DrillSettings.require(
                 members == 1
                         || (changes == null && source == null && target == null && faults.equals(CopyFault.defaults())),
-                "--members requires a cluster source with PSYNC, and the seed selects the target and the faults;"
-                        + " remove the conflicting options");
+                "--members cannot be combined with --source, --target, --faults or --without-psync");
         DrillSettings.require(
                 changes == null || (source == null && target == null && faults.equals(CopyFault.defaults())),
-                "With --without-psync, the seed selects the source, the target and the faults; remove the"
-                        + " conflicting options");
+                "--without-psync cannot be combined with --source, --target or --faults");
         DrillSettings.require(
                 CopyFault.all().containsAll(faults),
                 "Unsupported fault: expected any of " + EnumIds.list(CopyFault.all()) + ", but got "
@@ -162,7 +160,7 @@ public record CopyDrillSettings(
         for (CopyFault fault : faults) {
             DrillSettings.require(
                     isApplicable(fault, source, target),
-                    fault.id() + " cannot be applied to a copy from " + describe(source) + " to " + describe(target));
+                    "The fault " + fault.id() + " is not supported for a sync from " + describe(source) + " to " + describe(target));
         }
         faults = EnumSet.copyOf(faults);
     }
@@ -177,7 +175,7 @@ public record CopyDrillSettings(
     }
 
     private static String describe(@Nullable Kind kind) {
-        return kind == null ? "anything" : kind.id();
+        return kind == null ? "any topology" : kind.id();
     }
 
     /** Returns settings for 40 s of the default faults, with topologies chosen by the seed. */

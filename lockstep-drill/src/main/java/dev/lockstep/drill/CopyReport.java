@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
 public final class CopyReport {
 
     private static final String VERDICT_EXPLANATION =
-            "VALID: the copy reached the live phase, the cut-over succeeded, and every check found the target"
+            "VALID: sync reached the live phase, the cut-over succeeded, and every check found the target"
                     + " identical to the source. INVALID: one of these failed, or sync exited with an error; see"
                     + " the evidence below. UNKNOWN: a fault could not be injected, or a check was inconclusive."
                     + " The checks are independent: lockstep verify, a separate type-aware comparison, and a"
@@ -65,8 +65,8 @@ public final class CopyReport {
                 + Formats.number(result.settings().rate()) + " per second · "
                 + Formats.number(result.settings().keys())
                 + " initial keys · "
-                + (result.settings().members() > 1 ? result.faultCounts() + " · each sync instance" : "sync")
-                + " runs as a separate process, "
+                + (result.settings().members() > 1 ? result.faultCounts() + " · each sync process" : "sync")
+                + " runs in its own JVM, with a latency of "
                 + CopyResult.describe(result.distances());
     }
 
@@ -162,7 +162,7 @@ public final class CopyReport {
                     "<tr><td><span class=\"n\">%d</span></td><td>%s<small>%s</small></td><td>%s</td><td>%s</td><td>%s</td>"
                             + "<td>%s</td></tr>",
                     i + 1,
-                    injected.victim(),
+                    injected.victimLabel(),
                     injected.fault().id(),
                     EnumIds.of(injected.phase()),
                     Formats.timestamp(injected.fromNanos()),

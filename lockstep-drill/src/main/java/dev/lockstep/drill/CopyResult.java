@@ -80,7 +80,13 @@ public record CopyResult(
             SyncProgress.Phase phase,
             long fromNanos,
             long healedNanos,
-            long wholeNanos) {}
+            long wholeNanos) {
+
+        /** The {@link #victim} as reports show it. */
+        public String victimLabel() {
+            return CheckLabels.ofTarget(victim);
+        }
+    }
 
     /**
      * The kill of a copier process with SIGKILL.
@@ -191,11 +197,11 @@ public record CopyResult(
                 + " during the full copy)";
         return switch (verdict.kind()) {
             case VALID ->
-                "The copy from " + route + " matches the source: " + Formats.count(figures.keys(), "key") + " after "
-                        + summary + ".";
+                "Sync from " + route + ": the target matches the source (" + Formats.count(figures.keys(), "key")
+                        + ") after " + summary + ".";
             case INVALID ->
-                "The copy from " + route + " failed its checks after " + summary + ": " + firstReason() + ".";
-            case UNKNOWN -> "The drill of the copy from " + route + " is inconclusive: " + firstReason() + ".";
+                "Sync from " + route + " failed its checks after " + summary + ". First failure: " + firstReason() + ".";
+            case UNKNOWN -> "The drill of a sync from " + route + " is inconclusive: " + firstReason() + ".";
         };
     }
 
@@ -234,13 +240,13 @@ public record CopyResult(
         if (settings.changes() != null && !servers.isEmpty()) {
             text.append("  ").append(servers.get(0)).append('\n');
         }
-        text.append("  the sync process ran ").append(describe(distances)).append('\n');
+        text.append("  simulated network latency: ").append(describe(distances)).append('\n');
         struck.forEach(injected -> text.append(String.format(
                 Locale.ROOT,
                 "  %7.1f s  %s: %s (phase: %s)%n",
                 injected.fromNanos() / 1e9,
                 injected.fault().id(),
-                injected.victim(),
+                injected.victimLabel(),
                 EnumIds.of(injected.phase()))));
         if (settings.members() > 1) {
             text.append("  total: ")
@@ -268,8 +274,8 @@ public record CopyResult(
     }
 
     static String describe(Distances distances) {
-        return distances.source().toMillis() + " ms from the source and "
-                + distances.target().toMillis() + " ms from the target";
+        return distances.source().toMillis() + " ms to the source and "
+                + distances.target().toMillis() + " ms to the target";
     }
 
     /** Describes the cut-over. In the text, "by order" means that it was requested while the copy was running. */

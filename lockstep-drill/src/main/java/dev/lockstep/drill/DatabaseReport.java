@@ -25,7 +25,7 @@ public final class DatabaseReport {
                     + " violation was found, but there is too little evidence, or the cache may have avoided"
                     + " violations by rejecting calls. \"never older\" guarantees that a read sees every commit"
                     + " that completed before the read started. \"soon equal\" guarantees this once the writer has"
-                    + " invalidated the cache, except between a failover that lost the invalidation and each pod's"
+                    + " invalidated the cache, except between a failover that lost the invalidation and each process's"
                     + " first reply from the new primary, or if the writer crashes before invalidating. The"
                     + " baseline caches make no guarantees; for comparison, they are checked against \"never older\".";
 
@@ -65,7 +65,7 @@ public final class DatabaseReport {
             page.addEvidence("Database faults", "times are measured from the end of each fault", result.outageLines());
         }
         if (!result.podFaults().isEmpty()) {
-            page.addEvidence("Pod faults", "", result.podFaultLines());
+            page.addEvidence("Application process faults", "", result.podFaultLines());
         }
         result.caches().forEach(cache -> addEvidence(page, cache));
 

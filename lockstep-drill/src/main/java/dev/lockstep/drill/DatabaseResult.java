@@ -185,18 +185,18 @@ public record DatabaseResult(
         }
         table.addStatistic(
                 "extra writer recovery time vs. no cache",
-                "Maximum over the database faults that overlapped no other fault or had a slow recovery. Expected"
+                "Worst case over all database faults; overlapping faults count only if recovery was slow. Expected"
                         + " to be under 2 s on an idle machine; does not affect the verdict. Writers have recovered"
                         + " once each has completed two transactions and none stalls afterwards.",
                 this::formatMaxRecoveryDelay);
         table.addCount(
-                "  transactions rejected after 2 s",
+                "  transactions still failing after 2 s",
                 "Transactions that failed after the 2 s recovery period. Does not affect the verdict.",
                 cache -> cache.figures().refused());
         table.addCount(
                 "permitted stale reads",
-                "The read missed an earlier commit, but the cache had not been invalidated yet, a near cache's"
-                        + " lease or the staleness bound had not expired, or a failover had just lost the"
+                "The read missed an earlier commit, but the cache had not been invalidated yet, the value was"
+                        + " within the configured maximum staleness, or a failover had just lost the"
                         + " invalidation.",
                 cache -> cache.figures().allowed());
         table.addCount("reads", cache -> cache.figures().reads());
@@ -213,9 +213,9 @@ public record DatabaseResult(
         table.addCount(
                 "    stale, but exempt",
                 "Not counted as stale reads: an older Lockstep version returned the value, or a \"soon equal\""
-                        + " cache did while its pod could reach only the replica.",
+                        + " cache did while its process could reach only the replica.",
                 cache -> cache.figures().excused());
-        table.addCount("values refreshed ahead", cache -> cache.figures().refreshes());
+        table.addCount("values refreshed before expiry", cache -> cache.figures().refreshes());
         table.addCount("transactions committed", cache -> cache.figures().commits());
         table.addCount("failed calls", cache -> cache.figures().failed());
         // part() is the latency that the cache added to a transaction.
@@ -276,7 +276,7 @@ public record DatabaseResult(
     private static String describeOutage(DatabaseOutage outage) {
         StringBuilder text = new StringBuilder(DatabaseFaultTable.description(outage.kind()) + " at "
                 + Formats.timestamp(outage.fromNanos())
-                + (outage.isAlone() ? "" : ", overlapping another fault") + ": time until writers recovered: no cache "
+                + (outage.isAlone() ? "" : ", overlapping another fault") + ". Writer recovery time: no cache "
                 + formatRecoveryTime(outage, outage.withoutCacheNanos()));
         outage.backNanos()
                 .forEach((cache, recoveredNanos) ->
@@ -291,7 +291,7 @@ public record DatabaseResult(
     /** One sentence for each fault of a pod. */
     List<String> podFaultLines() {
         return podFaults.stream()
-                .map(fault -> "pod " + fault.pod() + ": " + DatabaseFaultTable.description(fault.kind()) + " from "
+                .map(fault -> "application process " + fault.pod() + ": " + DatabaseFaultTable.description(fault.kind()) + " from "
                         + Formats.timestamp(fault.fromNanos()) + " to " + Formats.timestamp(fault.healedNanos()))
                 .toList();
     }

@@ -63,7 +63,7 @@ public record DatabaseSetup(
                 "Pgpool-II requires PostgreSQL; remove --database-bin or --pgpool-bin");
         DrillSettings.require(
                 driver == null || databaseBin != null,
-                "The PostgreSQL driver is bundled; remove --database-driver, or add --database-bin");
+                "--database-driver requires --database-bin; the default database, PostgreSQL, needs no extra driver");
         DrillSettings.require(
                 !faults.contains(DatabaseFault.STALE_ADDRESS) || faults.contains(DatabaseFault.SWITCHOVER),
                 "The fault stale-address requires a switchover; add switchover to --database-faults");
@@ -71,10 +71,10 @@ public record DatabaseSetup(
                 follow
                         || !(faults.contains(DatabaseFault.KILL_FOLLOWER)
                                 || faults.contains(DatabaseFault.CUT_FOLLOWERS)),
-                "The faults kill-follower and cut-followers require a cache that follows the change log; add --follow");
+                "The faults kill-follower and cut-followers require --follow");
         DrillSettings.require(
                 pgpoolBin == null || !(follow || faults.contains(DatabaseFault.WAITING_REPLICA)),
-                "--follow and waiting-replica require a direct database connection; remove --pgpool-bin");
+                "--follow and the fault waiting-replica require a direct database connection; remove --pgpool-bin");
         DrillSettings.require(
                 olderRelease == null || !follow,
                 "--older-release cannot be combined with --follow; remove one of them");

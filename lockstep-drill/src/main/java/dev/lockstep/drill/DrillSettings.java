@@ -131,8 +131,9 @@ public record DrillSettings(
         }
         require(
                 (endpoint != null) == (topology == Topology.ENDPOINT),
-                "An endpoint model must be set if and only if the topology is endpoint; the topology is "
-                        + topology.id());
+                endpoint == null
+                        ? "--topology endpoint requires --endpoint"
+                        : "--endpoint is not supported with --topology " + topology.id());
         require(
                 !isDemo || (isStory && topology == Topology.SENTINEL),
                 "The demo requires its fixed schedule and the sentinel topology; use DrillSettings.demo()");

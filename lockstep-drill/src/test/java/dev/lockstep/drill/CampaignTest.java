@@ -105,7 +105,8 @@ class CampaignTest {
                 .isThrownBy(() -> campaign(
                         DrillSettings.random(SENTINEL, 5).withDuration(Duration.ofSeconds(35)), 1, new ArrayList<>()))
                 .withMessageContaining(
-                        "results.tsv contains a result with different settings for seed 5: lockstep drill --seed 5")
+                        "results.tsv already contains a result for seed 5 from a run with different settings"
+                                + " (lockstep drill --seed 5")
                 .withMessageContaining("--out");
     }
 }

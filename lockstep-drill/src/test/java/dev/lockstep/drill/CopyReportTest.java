@@ -47,20 +47,20 @@ class CopyReportTest {
     @Test
     void saysWhatWasDoneAndThatNothingIsWrong() {
         assertThat(good.headline())
-                .isEqualTo("The copy from sentinel to cluster matches the source: 20,000 keys after 4,000 writes, 2"
-                        + " faults and 2 kills of the sync process (1 during the full copy).");
+                .isEqualTo("Sync from sentinel to cluster: the target matches the source (20,000 keys) after 4,000"
+                        + " writes, 2 faults and 2 kills of the sync process (1 during the full copy).");
         assertThat(good.faultsInShort()).isEqualTo("kill-copier@full-copy,kill-source@live,1*kill-copier@meanwhile");
         assertThat(CopyReport.html(good))
                 .contains("VALID", "source node-1", "No violations", "lockstep drill --workload sync --seed 7")
-                .doesNotContain("{{")
+                .doesNotContain("{{", "the copier")
                 .doesNotContain("http:", "https:", "src=");
     }
 
     @Test
     void aCopyThatHasCaughtUpDoesNotReadAsOneThatIsBehind() {
         CopyResult caughtUp = result(good.verdict(), new Judged("in step at the end", 1, 0, List.of()));
-        assertThat(caughtUp.text()).contains("copies still lagging at the end: 0 of 1");
-        assertThat(CopyReport.html(caughtUp)).contains("copies still lagging at the end");
+        assertThat(caughtUp.text()).contains("target still lagging at the end: 0 of 1");
+        assertThat(CopyReport.html(caughtUp)).contains("target still lagging at the end");
     }
 
     @Test

@@ -97,8 +97,10 @@ class DrillIT {
         assertThat(result.clients())
                 .hasSize(3)
                 .allMatch(client -> client.figures().unconfirmed() == -1);
+        // One more line follows if the failover happened to lose a write.
+        assertThat(VerdictTable.text(result).lines()).hasSizeBetween(11, 12);
         assertThat(VerdictTable.text(result))
-                .hasLineCount(10)
-                .containsPattern("Lettuce MasterReplica returned [0-9,]+ stale value");
+                .contains("lost INCR/RPUSH writes")
+                .containsPattern("Lockstep had no stale reads,\nwhile Lettuce MasterReplica had [0-9,]+\\.");
     }
 }

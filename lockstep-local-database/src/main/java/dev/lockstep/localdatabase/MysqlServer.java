@@ -155,7 +155,7 @@ final class MysqlServer extends LocalDatabase {
                 }
             }
         } catch (SQLException e) {
-            throw workspace.failure("Cannot kill a " + killType, e);
+            throw workspace.failure("KILL " + killType + " failed", e);
         }
     }
 
@@ -202,7 +202,7 @@ final class MysqlServer extends LocalDatabase {
                 () -> run("set global read_only = 1"), task -> new Thread(task, "lockstep-read-only").start());
         // Setting read_only waits for running statements. These may wait for row locks of a transaction whose commit
         // read_only already blocks. Kill slow application queries to break that deadlock.
-        workspace.await("read_only", () -> {
+        workspace.await("read_only to take effect", () -> {
             if (!readOnly.isDone()) {
                 kill(
                         "query",
@@ -238,7 +238,8 @@ final class MysqlServer extends LocalDatabase {
                 toDialect("select master_pos_wait('%s', %s, 60) >= 0").formatted(position.get(0), position.get(1));
         if (!run(waitSql).get(0).get(0).equals("1")) {
             throw workspace.failure(
-                    "The replica stopped, or did not reach binlog position " + position + " within 60 s", null);
+                    "Replication stopped, or the replica did not reach binlog position " + position + " within 60 s",
+                    null);
         }
     }
 

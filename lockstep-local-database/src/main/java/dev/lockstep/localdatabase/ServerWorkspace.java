@@ -126,7 +126,7 @@ final class ServerWorkspace implements AutoCloseable {
         try (OutputStream pipe = process.getOutputStream()) {
             input.transferTo(pipe);
         } catch (IOException e) {
-            throw failure(command + " did not read its input", e);
+            throw failure("Cannot write to the standard input of " + command, e);
         }
         await(command + " to exit", () -> !process.isAlive());
         if (process.exitValue() != 0) {

@@ -39,7 +39,8 @@ final class Sql {
         try {
             return rows(url, statements);
         } catch (SQLException e) {
-            throw new IllegalStateException(url + " refused " + List.of(statements) + ": " + e.getMessage(), e);
+            throw new IllegalStateException(
+                    "Cannot execute " + List.of(statements) + " on " + url + ": " + e.getMessage(), e);
         }
     }
 }

@@ -97,7 +97,7 @@ public final class AtomicMigration {
                     .filter(LocalServer::isAlive)
                     .forEach(node -> node.command("CLUSTER", "MIGRATION", "CANCEL", "ALL"));
         }
-        await("end", () -> !isRunning());
+        await("stop", () -> !isRunning());
         setHeld(false);
     }
 
@@ -155,13 +155,13 @@ public final class AtomicMigration {
 
     private void await(String step, BooleanSupplier done) {
         if (!Deadline.after(TIMEOUT).await(done)) {
-            throw failure("did not " + step + " within " + TIMEOUT);
+            throw failure("did not " + step + " within " + Deadline.format(TIMEOUT));
         }
     }
 
     private LocalRedisException failure(String problem) {
-        return new LocalRedisException("The migration of " + this + " " + problem + ". The source reports "
-                + tasks(from) + ", and the target " + tasks(to));
+        return new LocalRedisException("The migration of " + this + " " + problem + ". Migration tasks on the source: "
+                + tasks(from) + "; on the target: " + tasks(to));
     }
 
     @Override

@@ -299,7 +299,8 @@ final class Cluster {
     private static void await(Deadline deadline, String awaited, LocalServer node, BooleanSupplier done) {
         if (!deadline.await(done)) {
             throw new LocalRedisException("Timed out after " + deadline + " waiting for " + awaited
-                    + ". Its CLUSTER NODES:\n" + view(node) + "\nLast lines of its log:\n" + node.logTail(20));
+                    + ". CLUSTER NODES on " + node + ":\n" + view(node) + "\nLast lines of its log:\n"
+                    + node.logTail(20));
         }
     }
 }

@@ -18,7 +18,7 @@ final class LinkFaults {
 
     void delay(Duration delay) {
         if (delay.isNegative()) {
-            throw new IllegalArgumentException("The delay must not be negative, but was " + delay);
+            throw new IllegalArgumentException("The delay must not be negative, but was " + Deadline.format(delay));
         }
         delayNanos = delay.toNanos();
     }

@@ -450,14 +450,14 @@ public final class LocalDeployment implements AutoCloseable {
         }
         LocalServer primary = primary();
         if (replica.equals(primary)) {
-            throw new IllegalArgumentException("Only a replica can be removed; " + replica + " is not one");
+            throw new IllegalArgumentException("Cannot remove " + replica + ": it is not a replica");
         }
         String replicaPortField = "port=" + replica.port() + ",";
         replica.kill();
         dataNodes.remove(replica);
         if (!deadline.await(
                 () -> primary.info("replication").values().stream().noneMatch(v -> v.contains(replicaPortField)))) {
-            throw new LocalRedisException(primary + " still lists the killed replica " + replica);
+            throw new LocalRedisException("Timed out waiting for " + primary + " to drop removed replica " + replica);
         }
         if (!sentinels.isEmpty()) {
             sentinelGroup.resetAll((int) onlineReplicas(primary), deadline);
@@ -466,8 +466,8 @@ public final class LocalDeployment implements AutoCloseable {
 
     private void removeFromCluster(LocalServer node, Deadline deadline) {
         if (cluster.primaryIdOf(node) == null && cluster.hasSlotsOrReplicas(node)) {
-            throw new IllegalArgumentException("Only a replica, or a primary without slots and replicas, can be"
-                    + " removed; " + node + " is neither");
+            throw new IllegalArgumentException("Cannot remove " + node + ": only a replica, or a primary with"
+                    + " no slots and no replicas, can be removed");
         }
         node.kill();
         dataNodes.remove(node);

@@ -302,7 +302,7 @@ public final class LocalEndpoint implements AutoCloseable {
         /** Gives a field of INFO this value, wherever the server reports that field. */
         public Plan info(String field, String value) {
             if (!value.matches("[ -~]*")) {
-                throw new IllegalArgumentException("The value of " + field + " must be one line of ASCII");
+                throw new IllegalArgumentException("The value of " + field + " must be single-line ASCII text");
             }
             return replaceInInfo(infoLineRegex(field), Matcher.quoteReplacement(field + ":" + value));
         }

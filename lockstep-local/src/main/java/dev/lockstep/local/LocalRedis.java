@@ -261,7 +261,8 @@ public final class LocalRedis {
      */
     public LocalRedis nodeTimeout(Duration time) {
         if (time.toMillis() < 1) {
-            throw new IllegalArgumentException("The node timeout must be at least 1 ms, but was " + time);
+            throw new IllegalArgumentException(
+                    "The node timeout must be at least 1 ms, but was " + time.toMillis() + " ms");
         }
         nodeTimeout = time;
         return this;
@@ -378,8 +379,8 @@ public final class LocalRedis {
         ServerBinary.requireSupportedSystem();
         if (links && !Network.hasSourceAddresses()) {
             throw new LocalRedisException(
-                    "Cannot inject network faults: they require Linux, where all of 127.0.0.0/8 is"
-                            + " loopback. With only 127.0.0.1, use 'lockstep drill --demo', or replicationLinks(true) in a test");
+                    "Network fault injection requires Linux, where all of 127.0.0.0/8 is loopback."
+                            + " On other systems, use 'lockstep drill --demo', or replicationLinks(true) in a test");
         }
         LocalDeployment deployment = new LocalDeployment(this, ServerBinary.find(serverBin));
         try {

@@ -48,7 +48,7 @@ final class PortLease implements AutoCloseable {
     }
 
     static PortLease any() {
-        IOException lastFailure = new IOException("no port tried");
+        IOException lastFailure = new IOException("No port was tried");
         for (int i = 0; i < MAX_ATTEMPTS; i++) {
             int port = ThreadLocalRandom.current().nextInt(MIN_PORT, MAX_PORT + 1);
             if (!LINUX && !CHOSEN_PORTS.add(port)) {

@@ -316,7 +316,8 @@ final class ServerFactory implements AutoCloseable {
     /** @param betweenDataNodes whether the caller needs only a link between two data nodes */
     Network network(boolean betweenDataNodes) {
         if (network == null || !(settings.links || betweenDataNodes)) {
-            throw new IllegalStateException("This link has no proxy. Start the deployment with LocalRedis.links(true)");
+            throw new IllegalStateException(
+                    "Cannot inject faults on this link. Start the deployment with LocalRedis.links(true)");
         }
         return network;
     }

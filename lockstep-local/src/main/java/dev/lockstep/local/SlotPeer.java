@@ -47,7 +47,7 @@ final class SlotPeer implements AutoCloseable {
             connection.send(command);
             pending.add(new PendingCommand(slot, describe(command)));
         } catch (IOException e) {
-            throw failure(slot, "is unreachable for " + describe(command) + ": " + e.getMessage(), e);
+            throw failure(slot, "was unreachable while sending " + describe(command) + ": " + e.getMessage(), e);
         }
     }
 
@@ -85,7 +85,7 @@ final class SlotPeer implements AutoCloseable {
             action.run();
             return true;
         } catch (LocalRedisException e) {
-            LOG.debug("Cannot notify a node of the moved slots", e);
+            LOG.debug("Cannot notify {} of the new slot owner", server, e);
             close();
             return false;
         }
@@ -103,7 +103,7 @@ final class SlotPeer implements AutoCloseable {
         try {
             connection.close();
         } catch (IOException e) {
-            LOG.debug("Connection to {} lost", server, e);
+            LOG.debug("Cannot close the connection to {}", server, e);
         }
     }
 

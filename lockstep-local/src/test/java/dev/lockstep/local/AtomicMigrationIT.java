@@ -50,7 +50,7 @@ class AtomicMigrationIT {
             SlotMove move = redis.moveSlots(redis.primary(SLOT_OF_FOO), to, List.of(SLOT_OF_FOO));
             AtomicMigration migration = move.atomically().startHeld();
             to.kill();
-            assertThatThrownBy(migration::complete).hasMessageContaining(" failed. The source reports");
+            assertThatThrownBy(migration::complete).hasMessageContaining(" failed. Migration tasks on the source");
             migration.cancel();
             to.restart();
             assertThat(move.run()).isTrue();

@@ -1,6 +1,7 @@
 package dev.lockstep.nearcache;
 
 import java.time.Duration;
+import java.util.concurrent.TimeUnit;
 
 /**
  * How much a near cache keeps, and for how long without a reply from the primary. Immutable; each setter returns a new spec.
@@ -53,9 +54,18 @@ public final class NearCacheSpec {
 
     private static Duration requireInRange(String name, Duration time, Duration min, Duration max) {
         if (time.compareTo(min) < 0 || time.compareTo(max) > 0) {
-            throw new IllegalArgumentException(name + " must be between " + min + " and " + max + ", but was " + time);
+            throw new IllegalArgumentException("The near cache " + name + " must be between " + format(min) + " and "
+                    + format(max) + ", but was " + format(time));
         }
         return time;
+    }
+
+    private static String format(Duration time) {
+        long millis = TimeUnit.MILLISECONDS.convert(time); // unlike toMillis(), this cannot overflow
+        if (millis <= 0 || millis % 1000 != 0) {
+            return millis + " ms";
+        }
+        return millis % 3_600_000 == 0 ? millis / 3_600_000 + " h" : millis / 1000 + " s";
     }
 
     long entries() {

@@ -135,7 +135,7 @@ final class ControlConnection {
                 text = in.readCharSequence(bulkBytes, StandardCharsets.UTF_8).toString();
             }
             if (replies.isEmpty()) {
-                fail(new IOException("the server returned " + text));
+                fail(new IOException("the server sent an unsolicited reply: " + text));
             } else {
                 replies.remove().complete(text);
             }

@@ -105,7 +105,8 @@ final class LoginCheck {
                     ProxyRisk.LOGIN,
                     (ofSentinels ? "Sentinel " : "Server ") + server + " rejects the proxy's credentials ("
                             + reply.substring(1)
-                            + "), so the proxy may not follow the next failover. Correct the proxy's password, or"
+                            + "), so the proxy may be unable to follow the next failover. Correct the proxy's"
+                            + " password, or"
                             + " the user on that server");
         }
         if (ErrorReplies.isMaxClients(reply)) {
@@ -120,7 +121,8 @@ final class LoginCheck {
 
     private static @Nullable String expiryWarning(NodeAddress server, SSLSession tls) {
         Certificate[] own = tls.getLocalCertificates();
-        String warning = own == null ? null : CertificateExpiry.warning("The URI's client certificate", own[0]);
+        String warning = own == null ? null : CertificateExpiry.warning("The client certificate (certFile in"
+                + " the URI)", own[0]);
         try {
             return warning != null
                     ? warning

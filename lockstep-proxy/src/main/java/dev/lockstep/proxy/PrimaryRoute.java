@@ -78,9 +78,11 @@ final class PrimaryRoute {
                 || isolated;
         if (paused) {
             setUnavailable(
-                    isolated ? "The primary " + address + " is isolated" : "The sentinels are failing over " + address);
+                    isolated ? "The primary " + address + " may be cut off by a network partition" : "The sentinels"
+                            + " are failing over " + address);
         } else if (!primary.reachable() && (verifier == null || !verifier.isBusy())) {
-            setUnavailable("The primary " + address + " cannot be probed: " + primary.problem() + successorProblems());
+            setUnavailable("The primary " + address + " failed its health check: " + primary.problem()
+                    + successorProblems());
         } else if (verifier != null && verifier.isVerified()) {
             setAvailable(address, verifier);
             if (connectFailure != null && nowNanos - connectFailure.lastNanos > CONNECT_FAILURE_NANOS) {
@@ -102,7 +104,7 @@ final class PrimaryRoute {
         StringBuilder problems = new StringBuilder();
         for (Node replica : watcher.current().shards().get(0).replicas()) {
             if (replica.promotable() && replica.wasProbed() && !replica.reachable()) {
-                problems.append(". Replica " + replica.address() + " cannot be probed: " + replica.problem());
+                problems.append(". Replica " + replica.address() + " failed its health check: " + replica.problem());
             }
         }
         String sentinels = RiskMonitor.sentinelProblem(watcher.sentinels());
@@ -115,7 +117,8 @@ final class PrimaryRoute {
             LOG.warn("The primary {} has restarted, and has only the data that it had saved to disk", previousAddress);
         } else if (replicationId != null && info != null && !replicationId.equals(info.parentReplicationId())) {
             LOG.warn(
-                    "The new primary {} does not continue the previous one's replication stream, so it may have older data",
+                    "The new primary {} has a different replication history than the previous primary, so recent"
+                            + " writes may be missing",
                     primary.address());
         }
     }

@@ -90,7 +90,7 @@ final class PrimaryVerifier {
         busy = verified && reply.startsWith("-BUSY ");
         if (!busy && Standing.of(requireSuccess(reply)).role() != Role.PRIMARY) {
             unfit = true;
-            throw new IllegalStateException("it is a replica now");
+            throw new IllegalStateException("it has been demoted to a replica");
         }
     }
 

@@ -40,7 +40,8 @@ public final class ProxySettings {
         }
         if (deployment.database() != 0) {
             throw new IllegalArgumentException("The URI specifies database " + deployment.database()
-                    + ", but each client of the proxy selects its own. Set the database in the clients instead");
+                    + ", but the proxy does not select a database. Remove it from the URI, and set the database in"
+                    + " each client");
         }
         this.deployment = deployment;
     }
@@ -117,7 +118,7 @@ public final class ProxySettings {
     /** Whether the clients' connections present the deployment's client certificate to the servers; default false. */
     public ProxySettings lendCertificate(boolean lend) {
         if (lend && deployment.tls() == null) {
-            throw new IllegalArgumentException("--lend-certificate has no effect, because the URI does not use TLS");
+            throw new IllegalArgumentException("--lend-certificate requires a URI that uses TLS (rediss://)");
         }
         lendCertificate = lend;
         return this;

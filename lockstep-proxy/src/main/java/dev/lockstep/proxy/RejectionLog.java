@@ -19,7 +19,7 @@ final class RejectionLog {
             minuteEndNanos = nowNanos + TimeUnit.MINUTES.toNanos(1);
         }
         if (++rejections <= LINES_PER_MINUTE) {
-            LOG.warn("Client {} was rejected: {}", client, reason);
+            LOG.warn("Connection from client {} failed: {}", client, reason);
         }
     }
 
@@ -27,7 +27,8 @@ final class RejectionLog {
     void update(long nowNanos) {
         if (rejections > 0 && nowNanos - minuteEndNanos >= 0) {
             if (rejections > LINES_PER_MINUTE) {
-                LOG.warn("Additional clients rejected in the last minute: {}", rejections - LINES_PER_MINUTE);
+                LOG.warn("Additional client connections that failed in the last minute (not logged"
+                        + " individually): {}", rejections - LINES_PER_MINUTE);
             }
             rejections = 0;
         }

@@ -92,7 +92,7 @@ final class Relay implements Peer.Listener {
 
     @Override
     public void onTimeout(Peer peer) {
-        logRejection((peer == client ? "its host" : "the host of " + peer.remoteAddress())
+        logRejection((peer == client ? "the client's host" : "the host of " + peer.remoteAddress())
                 + " did not acknowledge any data within keepAliveTimeout, so the connection was closed");
     }
 
@@ -192,7 +192,8 @@ final class Relay implements Peer.Listener {
     public void onBytes(Peer peer, ByteBuf bytes) {
         if (peer == server) {
             if (ByteBufUtil.equals(bytes, bytes.readerIndex(), WRONGPASS, 0, WRONGPASS.readableBytes())) {
-                logRejection("the primary returned WRONGPASS. Its ACL LOG lists the client as " + peer.localAddress());
+                logRejection("the primary returned WRONGPASS. In the primary's ACL LOG, this client appears as "
+                        + peer.localAddress());
             }
             onReplies(bytes);
         } else if (peer != client || requestsEnded || state == State.CLOSED) {

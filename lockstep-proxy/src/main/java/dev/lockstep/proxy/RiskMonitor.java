@@ -130,7 +130,7 @@ final class RiskMonitor {
             return null;
         }
         SentinelView first = sentinels.get(0);
-        return "No sentinel can be probed (" + first.address() + ": " + first.problem() + ")";
+        return "All sentinels failed their health check (" + first.address() + ": " + first.problem() + ")";
     }
 
     private @Nullable String isolation() {
@@ -139,10 +139,11 @@ final class RiskMonitor {
             return null;
         }
         return "The primary " + primary + " is isolated, and may have been replaced: neither a majority of the"
-                + " sentinels nor all of its replicas confirm it. Check the network and the sentinels"
+                + " sentinels nor all of its replicas confirm that it is still the primary. Check the network and the"
+                + " sentinels"
                 + (watcher.deployment().holdWhenIsolated()
                         ? ""
-                        : ". Writes may be lost in the meantime. To hold them instead, add holdWhenIsolated=yes"
+                        : ". Writes may be lost in the meantime. To make clients wait instead, add holdWhenIsolated=yes"
                                 + " to the URI");
     }
 
@@ -150,7 +151,7 @@ final class RiskMonitor {
         if (warning == null) {
             ticksSeen.remove(risk);
             if (reported.remove(risk) != null) {
-                LOG.info("The risk '{}' is resolved", risk.name().toLowerCase(Locale.ROOT));
+                LOG.info("The problem reported earlier ({}) is resolved", risk.name().toLowerCase(Locale.ROOT));
             }
         } else if (ticksSeen.merge(risk, 1, Integer::sum) >= TICKS_UNTIL_REPORTED
                 && !warning.equals(reported.put(risk, warning))) {

@@ -50,7 +50,7 @@ final class Transport {
         if (!EPOLL && System.getProperty("os.name").equals("Linux")) {
             LoggerFactory.getLogger(Transport.class)
                     .warn(
-                            "A command sent on a dead connection may hang for 15 minutes. Limiting this time"
+                            "Commands on a dead connection may hang for up to 15 minutes. A shorter TCP timeout"
                                     + " requires epoll, {}",
                             whyUnavailable());
         }

@@ -19,8 +19,8 @@ class RejectionLogTest {
 
             assertThat(log.lines)
                     .endsWith(
-                            "Additional clients rejected in the last minute: 50",
-                            "Client 10.0.0.2:1 was rejected: a reason");
+                            "Additional client connections that failed in the last minute (not logged individually): 50",
+                            "Connection from client 10.0.0.2:1 failed: a reason");
         }
     }
 }

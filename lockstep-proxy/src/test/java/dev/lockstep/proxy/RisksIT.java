@@ -111,7 +111,7 @@ class RisksIT {
                 Proxy proxy = Proxy.start(settings(redis))) {
             List<LocalServer> replicas = redis.replicas();
             redis.sentinels().forEach(LocalServer::kill);
-            log.await("No sentinel can be probed");
+            log.await("All sentinels failed their health check");
             assertThat(proxy.risks()).contains(ProxyRisk.SENTINELS);
 
             replicas.forEach(LocalServer::kill);

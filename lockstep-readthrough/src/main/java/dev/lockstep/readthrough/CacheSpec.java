@@ -8,6 +8,7 @@ import dev.lockstep.readthrough.internal.support.CacheConfig.FollowSpec;
 import dev.lockstep.readthrough.internal.support.CacheConfig.NearSpec;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -238,7 +239,8 @@ public final class CacheSpec<V> {
     public CacheSpec<V> follow(String rules, Duration bound) {
         if (bound.compareTo(MIN_BOUND) < 0 || bound.compareTo(MAX_BOUND) > 0) {
             throw new IllegalArgumentException(
-                    "The staleness bound of a followed cache must be between 1 s and 1 h, but was " + bound.toMillis()
+                    "The maximum staleness (bound) of a cache that follows the change log must be between 1 s and 1 h,"
+                            + " but was " + bound.toMillis()
                             + " ms");
         }
         return new CacheSpec<>(
@@ -255,10 +257,14 @@ public final class CacheSpec<V> {
         return new CacheSpec<>(codec, agreement, other, near, bypass, replicas, followSpec);
     }
 
+    private static String format(Duration time) {
+        return time.getNano() == 0 ? time.toSeconds() + " s" : TimeUnit.MILLISECONDS.convert(time) + " ms";
+    }
+
     private static Duration requireInRange(String setting, Duration time, Duration min) {
         if (time.compareTo(min) < 0 || time.compareTo(MAX_DURATION) > 0) {
-            throw new IllegalArgumentException(
-                    setting + " must be between " + min + " and " + MAX_DURATION + ", but was " + time);
+            throw new IllegalArgumentException(setting + " must be between " + format(min) + " and "
+                    + MAX_DURATION.toDays() + " days, but was " + format(time));
         }
         return time;
     }
@@ -267,18 +273,21 @@ public final class CacheSpec<V> {
     void validate() {
         if (followSpec != null && agreement != Agreement.NEVER_OLDER) {
             throw new IllegalArgumentException(
-                    "A cache that follows " + followSpec.describeRules() + " must be never-older, but is "
-                            + agreement.id() + ". Only never-older detects a deletion that was lost in a failover");
+                    "A cache with the follow rules " + followSpec.describeRules() + " must be never-older, but is "
+                            + agreement.id() + ". Only never-older caches detect evictions lost in a Redis failover");
         }
         if (times.refreshAhead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
-            throw new IllegalArgumentException("refreshAhead (" + times.refreshAhead
-                    + ") must be less than 90% of the expiry (" + times.expiry
+            throw new IllegalArgumentException("refreshAhead (" + format(times.refreshAhead)
+                    + ") must be less than 90% of the expiry (" + format(times.expiry)
                     + "); otherwise values would be reloaded constantly");
         }
         if (near != null && agreement == Agreement.NEVER_OLDER && near.lease().compareTo(NearLease.MAX_DURATION) > 0) {
-            throw new IllegalArgumentException("The near cache lease is " + near.lease()
-                    + ", and every transaction that changes the cache would wait that long. Expected at most "
-                    + NearLease.MAX_DURATION + ", or a cache that is " + Agreement.SOON_EQUAL.id());
+            throw new IllegalArgumentException("The near cache lease is " + format(near.lease())
+                    + ", but must be at most "
+                    + format(NearLease.MAX_DURATION)
+                    + ", because every transaction that changes the cache waits that long. Shorten it, or make the"
+                    + " cache "
+                    + Agreement.SOON_EQUAL.id());
         }
     }
 

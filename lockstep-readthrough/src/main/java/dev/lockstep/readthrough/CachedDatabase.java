@@ -181,9 +181,10 @@ public final class CachedDatabase implements AutoCloseable {
         // unkeptPromises() maps each guarantee that this Redis cannot support to the reason.
         String reason = redis.topology().unkeptPromises().get(Promise.DATABASE_CACHE);
         if (reason != null) {
-            throw new DatabaseException("A never-older cache cannot use this Redis. "
+            throw new DatabaseException("Cannot create a never-older cache on this Redis endpoint. "
                     + Promise.describe(Map.of(Promise.DATABASE_CACHE, reason))
-                    + " Make the cache soon-equal, or use an endpoint that reports its replication state.");
+                    + " Use the weaker consistency level soon-equal, or an endpoint that reports its replication"
+                    + " state.");
         }
         redisAccepted = true;
     }

@@ -130,8 +130,8 @@ public final class Changes {
             }
             if (!invalidators.isEmpty() && !invalidator.hasSameDatabase(invalidators.get(0))) {
                 throw new IllegalArgumentException(
-                        "These caches do not all belong to this transaction's CachedDatabase: " + cacheNames()
-                                + ". Report changes to each cache in a transaction of its own database");
+                        "One transaction cannot invalidate caches of different CachedDatabase instances: "
+                                + cacheNames() + ". Report changes to each cache in a transaction of its own database");
             }
             invalidators.add(invalidator);
             entry.getValue()
@@ -157,8 +157,8 @@ public final class Changes {
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new SQLTransientException(
-                    "Interrupted before the cache " + cacheNames()
-                            + " was ready for the commit. Roll back the transaction",
+                    "Interrupted while invalidating the cache " + cacheNames()
+                            + " before the commit. Roll back the transaction",
                     e);
         }
     }

@@ -47,10 +47,11 @@ public record FollowStatus(
     public String toString() {
         return (isProven
                         ? "confirmed in sync " + proofAge.toMillis() + " ms ago"
-                        : "no confirmation from a follower for " + proofAge.toSeconds() + " s, so values expire")
-                + ", bound " + bound.toMillis() + " ms, "
+                        : "no process has caught up with the change log for " + proofAge.toSeconds()
+                                + " s, so cached values expire early")
+                + ", max staleness " + bound.toMillis() + " ms, "
                 + (isFollower ? "this process reads the change log" : "this process does not read the change log")
-                + (lastEmptying == null ? "" : "; last cleared by " + lastEmptying)
+                + (lastEmptying == null ? "" : "; cause of the last cache clear: " + lastEmptying)
                 + (trouble == null ? "" : "; problem: " + trouble);
     }
 }

@@ -162,7 +162,7 @@ public final class ReadThrough<K, V> {
     public ReadThrough<K, V> in(Namespace namespace) {
         if (namespacePolicy == null) {
             throw new IllegalStateException("The cache " + keyspace
-                    + " has a loader, which does not support namespaces. Create the cache without a loader, and"
+                    + " does not support namespaces because it has a loader. Create the cache without a loader, and"
                     + " use lookUp(key)");
         }
         Keyspace other = root.keyspace.forNamespace(namespace, namespacePolicy);
@@ -388,7 +388,10 @@ public final class ReadThrough<K, V> {
             }
             return reachable.size() == redisKeys.size();
         } catch (RuntimeException e) {
-            warnings.warnOnce("A deletion from the cache {} failed: {}", keyspace, e.toString());
+            warnings.warnOnce(
+                    "Cannot evict from the cache {}; stale values may remain until they expire: {}",
+                    keyspace,
+                    e.toString());
             return false;
         }
     }

@@ -45,18 +45,16 @@ public final class ReadThroughMeters implements MeterBinder {
             entry("stale.hits", "Possibly stale hits during a database outage"),
             entry("loads", "Keys loaded from the database"),
             entry("refreshes", "Keys that were reloaded before they expired"),
-            entry("unfilled", "Reads whose value was loaded but not stored in Redis"),
+            entry("unfilled", "Cache misses whose value was read from the database but not stored in Redis"),
             entry("waits", "Reads that waited for another caller to load the same value"),
-            entry("changes", "Transactions whose changes were reported"),
-            entry("replica.answers", "Loads served by a database replica or a former primary"),
+            entry("changes", "Transactions that invalidated entries of the cache"),
+            entry("replica.answers", "Cache misses served by a database replica or a former primary"),
             entry(
                     "follow.proof.age.seconds",
-                    "Time since a change log follower last confirmed that the cache is in sync"),
-            entry(
-                    "follow.bound.seconds",
-                    "Maximum time without confirmation from a follower before cached values expire"),
+                    "Time since the cache was last confirmed in sync with the database change log"),
+            entry("follow.bound.seconds", "Maximum time for which the cache may return a stale value after a commit"),
             entry("follow.follower", "1 if this process reads the database change log"),
-            entry("follow.deleted", "Keys deleted by this process's change log follower"),
+            entry("follow.deleted", "Keys that this process evicted because of changes in the database change log"),
             entry("follow.emptied", "Cache clears observed by this process"));
 
     private final String cache;

@@ -184,7 +184,7 @@ class AutoFollowIT {
 
         assertThat(prices.peek(1).isFound()).isTrue();
         assertThat(dated.plans().get(""))
-                .contains("follows product(id=#key), and expires within the staleness bound", "calls now()");
+                .contains("follows product(id=#key), and also uses a short TTL", "calls now()");
         assertThat(unseen.plans().get("")).contains("no query");
         assertThat(words.plans().get(""))
                 .contains(

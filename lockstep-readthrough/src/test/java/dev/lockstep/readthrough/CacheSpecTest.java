@@ -15,13 +15,13 @@ class CacheSpecTest {
         CacheSpec<String> always = SPEC.refreshAhead(Duration.ofMinutes(54));
         assertThatThrownBy(always::validate)
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContainingAll("refreshAhead (PT54M)", "expiry (PT1H)");
+                .hasMessageContainingAll("refreshAhead (3240 s)", "expiry (3600 s)");
         assertThatCode(always.expiry(Duration.ofHours(2))::validate).doesNotThrowAnyException();
 
         CacheSpec<String> slow = SPEC.near(100, Duration.ofMillis(51));
         assertThatThrownBy(slow::validate)
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContainingAll("PT0.051S", "PT0.05S", "soon-equal");
+                .hasMessageContainingAll("51 ms", "50 ms", "soon-equal");
         assertThatCode(slow.agreement(Agreement.SOON_EQUAL)::validate).doesNotThrowAnyException();
     }
 

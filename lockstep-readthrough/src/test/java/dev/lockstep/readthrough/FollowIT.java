@@ -79,7 +79,7 @@ class FollowIT {
             database.run("update currency set rate = 2");
             await().atMost(FollowingPod.PATIENCE).until(() -> !prices.peek("2").isFound());
             assertThat(status(prices).toString())
-                    .contains("this process reads the change log", "last cleared by table (", "currency");
+                    .contains("this process reads the change log", "last cache clear: table (", "currency");
             assertThat(meters.get("lockstep.readthrough.follow.emptied")
                             .tag("cause", "table")
                             .functionCounter()
@@ -232,7 +232,7 @@ class FollowIT {
             database.run("update product set price = 11 where id = 1");
             awaitValue(prices, "01", "11");
             assertThatThrownBy(() -> pod.cache("prices", PRICE, TEXT.follow("currency(id)")))
-                    .hasMessageContaining("follows [product(id)] already");
+                    .hasMessageContaining("already follows [product(id)]");
         }
     }
 

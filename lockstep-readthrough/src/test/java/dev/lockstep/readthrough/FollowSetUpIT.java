@@ -133,10 +133,11 @@ class FollowSetUpIT {
                 create table t (id int primary key, amount int generated always as (id * 2) %s); create view seen as select * from t""".formatted(IS_MYSQL ? "virtual" : "stored"));
         FollowingPod.publish(database, "t");
         try (FollowingPod pod = new FollowingPod(redis.uri(), database.url)) {
-            assertThat(refusal(pod, "typo(id)")).contains("The rule typo(id)", "table");
-            assertThat(refusal(pod, "t(typo)")).contains("The rule t(typo) refers to the unknown column", "amount");
-            assertThat(refusal(pod, "t(amount)")).contains("t(amount) uses a column that cannot", "t(*)");
-            assertThat(refusal(pod, "seen(id)")).contains("The rule seen(id)", "view");
+            assertThat(refusal(pod, "typo(id)")).contains("The follow rule typo(id)", "table");
+            assertThat(refusal(pod, "t(typo)"))
+                    .contains("The follow rule t(typo) refers to the unknown column", "amount");
+            assertThat(refusal(pod, "t(amount)")).contains("t(amount) uses the generated column amount", "t(*)");
+            assertThat(refusal(pod, "seen(id)")).contains("The follow rule seen(id)", "view");
             assertThat(refusal(pod, "\"t'; drop table t; --\"(id)")).contains("drop table t");
             database.run("select * from t");
         }
@@ -204,11 +205,11 @@ class FollowSetUpIT {
         try (FollowingPod pod = new FollowingPod(redis.uri(), database.url)) {
             ReadThrough<String, String> cache = pod.following("refusing", "t(id)", ROW);
             redis.primary().command("CONFIG", "SET", "maxmemory", "1");
-            awaitStatus(cache, now -> String.valueOf(now.problem()).contains("Redis returned:OOM"));
+            awaitStatus(cache, now -> String.valueOf(now.problem()).contains("change log follower: OOM"));
             redis.primary().command("CONFIG", "SET", "maxmemory", "0");
             redis.primary().command("ACL", "SETUSER", "default", "-del");
             database.run("update t set v = 2");
-            awaitStatus(cache, now -> String.valueOf(now.problem()).contains("Redis returned:NOPERM"));
+            awaitStatus(cache, now -> String.valueOf(now.problem()).contains("change log follower: NOPERM"));
         }
     }
 
@@ -327,8 +328,8 @@ class FollowSetUpIT {
                     "select pg_sleep(0.1)");
             CompletableFuture<Void> commit = CompletableFuture.runAsync(() -> database.run("update t set v = 2"));
             try {
-                awaitStatus(cache, now -> String.valueOf(now.problem()).contains("would count as a standby"));
-                assertThat(refusal(pod, "t(*)")).contains("would count as a standby");
+                awaitStatus(cache, now -> String.valueOf(now.problem()).contains("as a synchronous standby"));
+                assertThat(refusal(pod, "t(*)")).contains("as a synchronous standby");
                 assertThat(commit).isNotDone();
             } finally {
                 database.run("alter system reset synchronous_standby_names", "select pg_reload_conf()");

@@ -64,7 +64,7 @@ class ForgettingIT {
         some.set(7);
         assertThatThrownBy(() -> gate.read(replica))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("is read-only", "only visible on the primary");
+                .hasMessageContainingAll("is read-only", "connection to the primary");
         assertThatThrownBy(() -> locks.findFree(replica, some))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContaining("is read-only");

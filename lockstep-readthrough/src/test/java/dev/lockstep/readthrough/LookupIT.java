@@ -84,7 +84,7 @@ class LookupIT {
                 assertThat(lookup.value()).isEqualTo(10);
                 assertThat(lookup.mayFill()).isFalse();
             }
-            assertThatThrownBy(() -> prices.get(2)).hasMessageContaining("Use lookUp(key)");
+            assertThatThrownBy(() -> prices.get(2)).hasMessageContaining("Call lookUp(key)");
         });
     }
 

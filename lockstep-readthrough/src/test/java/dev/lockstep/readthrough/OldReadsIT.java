@@ -102,7 +102,7 @@ class OldReadsIT extends OldReads {
                 List.<Runnable>of(() -> strict.get(1), () -> strict.get(2), () -> strict.cache.getAll(List.of(2, 3)))) {
             assertThatThrownBy(read::run)
                     .isInstanceOf(LoadException.class)
-                    .hasMessageContainingAll("Expected the primary", "CacheSpec.replicas(true)");
+                    .hasMessageContainingAll("point the DataSource at the primary", "CacheSpec.replicas(true)");
         }
         assertThat(strict.cache.replicaAnswers()).isZero();
 

@@ -118,7 +118,7 @@ class UpgradeIT {
                 .cache("prices", ReadThroughIT::price, Pod.NUMBERS);
 
         Pod.awaitHit(prices, 1, 10);
-        assertThat(pod.log.lines()).anyMatch(line -> line.startsWith("Truncating the table") && line.contains(user));
+        assertThat(pod.log.lines()).anyMatch(line -> line.startsWith("Cannot access the table") && line.contains(user));
     }
 
     @ParameterizedTest
@@ -151,7 +151,7 @@ class UpgradeIT {
         assertThat(items.get(renamed)).isEqualTo(loaded);
         assertThat(redis.keys("items:7*")).isEmpty();
         String advice = pod.log.lines().stream()
-                .filter(line -> line.startsWith("Keys of the cache items"))
+                .filter(line -> line.startsWith("The cache items is bypassed for keys"))
                 .findFirst()
                 .orElseThrow();
         if (database.kind.isMysql()) {

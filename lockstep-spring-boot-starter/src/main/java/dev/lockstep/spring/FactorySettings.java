@@ -49,7 +49,7 @@ abstract class FactorySettings extends LettuceConnectionFactory {
     public void start() {
         if (!isRunning()) {
             refuseChange(
-                    "setDatabase, or another setter of the factory's configuration",
+                    "Changing the factory's configuration (for example with setDatabase)",
                     initialSettings,
                     connectionSettings(original));
         }

@@ -83,7 +83,7 @@ public class LockstepAutoConfiguration {
         }
         throw new IllegalStateException(
                 "No Lockstep instance is available: the application's RedisConnectionFactory is a "
-                        + factory.getClass().getName() + ", and only a LettuceConnectionFactory is replaced");
+                        + factory.getClass().getName() + ", but Lockstep requires a LettuceConnectionFactory");
     }
 
     @Configuration(proxyBeanMethods = false)

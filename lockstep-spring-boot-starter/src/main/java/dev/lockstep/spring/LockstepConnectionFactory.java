@@ -151,7 +151,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     private LettuceConnectionFactory clusterFactory() {
         if (deployment.database() != 0 && lockstep.isCluster()) {
             throw new InvalidDataAccessApiUsageException(
-                    "This call needs Spring's own cluster connection, which cannot select database "
+                    "Cross-slot commands and commands to single cluster nodes are not supported on database "
                             + deployment.database()
                             + ". Put the keys of the command into one slot with a hash tag, or use database 0");
         }
@@ -265,7 +265,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     protected StatefulConnection<ByteBuffer, ByteBuffer> getSharedReactiveConnection() {
         StatefulRedisConnection<ByteBuffer, ByteBuffer> connection = sharedReactiveConnection;
         if (connection == null) {
-            throw new IllegalStateException("This factory has not been started");
+            throw new IllegalStateException("LockstepConnectionFactory has not been started; call start() first");
         }
         return connection;
     }
@@ -420,7 +420,8 @@ public class LockstepConnectionFactory extends FactorySettings {
         private StatefulConnection<?, ?> open(Class<?> type) {
             if (type == StatefulRedisPubSubConnection.class) {
                 if (lockstep.topology().version() == 0) { // no topology yet: pubSub() would block startup
-                    throw new NoPrimaryException("Cannot open a Pub/Sub connection: there is no primary yet");
+                    throw new NoPrimaryException(
+                            "Cannot open a Pub/Sub connection: no Redis primary has been" + " discovered yet");
                 }
                 return lockstep.pubSub(codec);
             }

@@ -42,7 +42,7 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
                     + (propagated
                             ? "lockstep.session.propagation"
                             : reads == Reads.PRIMARY ? "lockstep.view=primary" : "lockstep.view=primary-preferred")
-                    + ", which gives a different guarantee; remove one of them");
+                    + ". Remove one of the two properties");
         }
         if (reads == null) {
             reads = propagated
@@ -53,9 +53,9 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
                 && properties.staleness() == null
                 && properties.view() == null
                 && readFrom.equals(Optional.of(ReadFrom.UPSTREAM_PREFERRED))) {
-            log.warn("With read-from=upstream-preferred, Lockstep reads only from the primary, and reads wait for"
-                    + " a failover. To read from a replica during a failover, set lockstep.view=primary-preferred."
-                    + " To keep waiting, set lockstep.view=primary");
+            log.warn("With read-from=upstream-preferred, Lockstep reads only from the primary, so reads block during a"
+                    + " failover. To read from a replica during a failover, set lockstep.view=primary-preferred."
+                    + " To keep this behavior and silence this warning, set lockstep.view=primary");
         }
         return new ViewFactory(properties, reads, builder -> {
             if (preferReplicas != null && !preferReplicas.isBlank()) {

@@ -32,7 +32,7 @@ class ClusterDatabaseIT {
                 assertThat(application.getBean(LockstepConnectionFactory.class).getDatabase())
                         .isEqualTo(2);
                 assertThatThrownBy(() -> template.rename("foo", "bar"))
-                        .hasMessageContaining("cannot select database 2");
+                        .hasMessageContaining("not supported on database 2");
             });
             runner.run(application -> assertThat(application
                             .getBean(StringRedisTemplate.class)

@@ -204,7 +204,8 @@ class EndpointsIT {
                                 () -> shop.health()
                                         .getDetails()
                                         .toString()
-                                        .contains("0 of 0 replicas reachable, 2 hidden and in sync"));
+                                        .contains(
+                                                "0 of 0 replicas reachable, 2 more in sync but not directly reachable"));
                     });
         }
     }

@@ -59,7 +59,7 @@ public final class Backup {
 
     /** How often each shard gets a new snapshot; 24 hours if not set. A shard with many writes gets its next snapshot sooner. */
     public Backup every(Duration time) {
-        return with(next -> next.snapshotInterval = requireAtLeastOneSecond(time));
+        return with(next -> next.snapshotInterval = requireAtLeastOneSecond("The snapshot interval", time));
     }
 
     /**
@@ -68,7 +68,7 @@ public final class Backup {
      * {@link #release} is called.
      */
     public Backup keep(Duration time) {
-        return with(next -> next.retention = requireAtLeastOneSecond(time));
+        return with(next -> next.retention = requireAtLeastOneSecond("The retention period", time));
     }
 
     /** Whether data older than {@link #keep} is deleted; on if not set. This setting is not stored in the folder. */
@@ -81,17 +81,17 @@ public final class Backup {
      * that time.
      */
     public Backup uploadLag(Duration time) {
-        return with(next -> next.maxUploadLag = requireAtLeastOneSecond(time));
+        return with(next -> next.maxUploadLag = requireAtLeastOneSecond("The maximum upload lag", time));
     }
 
     /** How often to record an exact moment, as {@link #moment} does; never if not set. */
     public Backup momentEvery(Duration time) {
-        return with(next -> next.exactMomentInterval = requireAtLeastOneSecond(time));
+        return with(next -> next.exactMomentInterval = requireAtLeastOneSecond("The restore point interval", time));
     }
 
-    private static Duration requireAtLeastOneSecond(Duration time) {
+    private static Duration requireAtLeastOneSecond(String name, Duration time) {
         if (time.toSeconds() < 1) {
-            throw new IllegalArgumentException("The duration must be at least 1 s, but was " + time.toMillis() + " ms");
+            throw new IllegalArgumentException(name + " must be at least 1 s, but was " + time.toMillis() + " ms");
         }
         return time;
     }

@@ -50,8 +50,9 @@ public final class CutOverOrder {
 
     static void requireNoDatabase(Deployment target) {
         if (target.database() != 0) {
-            throw new IllegalArgumentException("The target URI selects database " + target.database()
-                    + "; use the same URI as for sync, without a database");
+            throw new IllegalArgumentException("The target URI must not select a database, but selects "
+                    + target.database()
+                    + ". Use the same URI as for sync");
         }
     }
 

@@ -51,8 +51,9 @@ public final class Load {
 
     private static Load of(LoadSource source, Deployment target, LoadOptions loadOptions) {
         if (target.database() != 0) {
-            throw new IllegalArgumentException("The target URI selects database " + target.database()
-                    + "; remove it from the URI, and use --map-database 0=" + target.database());
+            throw new IllegalArgumentException("The target URI must not select a database, but selects "
+                    + target.database()
+                    + ". Remove it from the URI, and use --map-database 0=" + target.database());
         }
         return new Load(
                 source,
@@ -69,7 +70,7 @@ public final class Load {
      */
     public static From from(Path... paths) {
         if (paths.length == 0) {
-            throw new IllegalArgumentException("No path was given; expected a file or a directory");
+            throw new IllegalArgumentException("At least one file or directory to load is required");
         }
         return new From(List.of(paths));
     }
@@ -101,13 +102,13 @@ public final class Load {
         SyncSettings next = setters.apply(new SyncSettings(target, target, options));
         if (next.selection().metadataKeys().isNamed()) {
             throw new IllegalArgumentException(
-                    "--copy-name is not supported when loading files. Use --map-prefix to keep their keys"
-                            + " separate");
+                    "--copy-name is not supported when loading files. Use --map-prefix to keep the loaded keys"
+                            + " separate from other keys");
         }
         if (next.selection().mergesDatabases()) {
             throw new IllegalArgumentException(
-                    "--map-database merges several databases into one, so key names could collide. Select"
-                            + " one of them with --databases");
+                    "--map-database cannot merge several databases when loading files, because key names could"
+                            + " collide. Select one database with --databases");
         }
         return new Load(source, next.target(), next.options(), loadOptions, listener);
     }

@@ -78,7 +78,7 @@ public final class Restore {
          */
         public Choice occurrence(int number) {
             if (number < 1) {
-                throw new IllegalArgumentException("The occurrence must be 1 or greater, but was " + number);
+                throw new IllegalArgumentException("The occurrence number must be 1 or greater, but was " + number);
             }
             return new Choice(folder, number, salvages);
         }

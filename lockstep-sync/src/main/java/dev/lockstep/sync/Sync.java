@@ -65,7 +65,7 @@ public final class Sync implements AutoCloseable {
             return new Sync(settings);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new SyncException("Interrupted before the copy started", e);
+            throw new SyncException("Interrupted while starting sync", e);
         } catch (RuntimeException e) {
             throw SyncException.fromStartupFailure(e);
         }

@@ -57,11 +57,14 @@ public final class SyncMeters implements MeterBinder {
                 .baseUnit("seconds")
                 .register(registry);
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {
-            gauge("lockstep.sync.shards", "Source shards in this phase", count(shard -> shard.phase() == phase))
+            gauge(
+                            "lockstep.sync.shards",
+                            "Number of source shards in each" + " sync phase",
+                            count(shard -> shard.phase() == phase))
                     .tag("phase", phase.name().toLowerCase(Locale.ROOT))
                     .register(registry);
         }
-        gauge("lockstep.sync.hindered", "Source shards whose copy is stalled", count(Lane::isHindered))
+        gauge("lockstep.sync.hindered", "Number of source shards whose sync is stalled", count(Lane::isHindered))
                 .register(registry);
         gauge(
                         "lockstep.sync.in.step",
@@ -70,7 +73,7 @@ public final class SyncMeters implements MeterBinder {
                 .register(registry);
         gauge("lockstep.sync.keys", "Keys copied from the latest snapshots", sum(Lane::keys))
                 .register(registry);
-        counter("lockstep.sync.units", "Commands and transactions that have been applied", sum(Lane::units))
+        counter("lockstep.sync.units", "Commands and transactions applied to the target", sum(Lane::units))
                 .register(registry);
     }
 

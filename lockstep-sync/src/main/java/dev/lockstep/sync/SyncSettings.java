@@ -58,7 +58,8 @@ public final class SyncSettings {
     /** The maximum size of the spool folder per source shard; 8 GiB if not set. */
     public SyncSettings spoolBytes(long maxBytes) {
         if (maxBytes < 1 << 20) {
-            throw new IllegalArgumentException("The spool size must be at least 1 MiB, but was " + maxBytes + " bytes");
+            throw new IllegalArgumentException(
+                    "The size limit of the spool directory must be at least 1 MiB, but was " + maxBytes + " bytes");
         }
         return with(next -> next.maxSpoolBytes = maxBytes);
     }
@@ -259,7 +260,7 @@ public final class SyncSettings {
     private static long requireValidRate(long maxPerSecond) {
         if (maxPerSecond < 0) {
             throw new IllegalArgumentException(
-                    "The rate per second must not be negative (0 means unlimited), but was " + maxPerSecond);
+                    "The rate limit must not be negative (0 means unlimited), but was " + maxPerSecond);
         }
         return maxPerSecond;
     }
@@ -319,8 +320,8 @@ public final class SyncSettings {
                             + " replace");
         }
         if (options.endsByCutOver) {
-            throw new SyncException("A sync process started with --member cannot cut over on its own. Keep all members"
-                    + " running, and run lockstep cut-over");
+            throw new SyncException("A sync process started with --member cannot cut over on its own. Keep all sync"
+                    + " processes running, and run lockstep cut-over");
         }
     }
 

@@ -86,7 +86,7 @@ class AbandonedSourceIT {
         promoted.command("FLUSHALL");
         promoted.command("MSET", "after", "1", "order:1", "after");
         assertThat(Copies.awaitTrouble(sync, BOUND, "the copy is paused").problem())
-                .contains("restart sync", "make it a replica");
+                .contains("restart sync", former.port() + " a replica");
         assertThat(Copies.count(target, "order:")).isEqualTo(99);
         assertThat(target.primary().command("GET", "order:1")).isEqualTo("x");
     }

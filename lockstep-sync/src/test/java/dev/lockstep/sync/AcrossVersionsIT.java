@@ -36,7 +36,7 @@ class AcrossVersionsIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);
     private static final String REFUSAL =
-            "The key 'with times' .database 0. cannot be copied: a (small )?hash with field TTLs of (Redis 7.4|Valkey 9) .*--lose field-expiry.*--exclude.*";
+            "The key 'with times' .database 0. cannot be copied: the value .RDB type 2[245]. has hash field TTLs, .*--lose field-expiry.*--exclude.*";
 
     @TempDir
     Path spool;
@@ -194,7 +194,7 @@ class AcrossVersionsIT {
             assumeTrue(Releases.knows(source, "HPEXPIREAT") && !Releases.knows(target, "HPEXPIREAT"));
             source.primary().command("HSET", "plain", "a", "1");
             assertThat(settings(source, target).preflight().findings().toString())
-                    .contains("currently has no values");
+                    .contains("supports all values currently in the source");
             writeFieldTtl(source, target);
             source.primary().command("COPY", "with times", "again");
             assertThat(settings(source, target).exclude("again").preflight().obstacles())

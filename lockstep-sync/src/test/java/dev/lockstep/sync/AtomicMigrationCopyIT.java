@@ -284,7 +284,7 @@ class AtomicMigrationCopyIT {
                 source.between(source.from, added, 0, 39).startHeld();
 
                 assertThatThrownBy(() -> sync.cutOver(Duration.ofSeconds(10), () -> true, step -> {}))
-                        .hasMessageContaining("is importing its first slots");
+                        .hasMessageContaining("is a new shard that is still importing slots");
                 assertCopies(source.from, key(5, "after"), target);
             }
         }

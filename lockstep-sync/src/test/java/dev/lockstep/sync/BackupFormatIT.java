@@ -64,7 +64,7 @@ class BackupFormatIT {
                             .run()
                             .targetKeys())
                     .isEqualTo(2);
-            assertThat(target.primary().command("LINDEX", "list", "2")).isEqualTo("later one");
+            assertThat(target.primary().command("LINDEX", "list", "2")).isEqualTo("after it");
         }
     }
 
@@ -83,7 +83,7 @@ class BackupFormatIT {
                     .to(uri)
                     .with(settings -> settings.existing(Existing.WIPE))
                     .run();
-            assertThat(target.primary().command("LINDEX", "list", "2")).isEqualTo("later one");
+            assertThat(target.primary().command("LINDEX", "list", "2")).isEqualTo("after it");
             assertThat(target.primary().command("GET", "key")).isEqualTo("value");
         }
     }
@@ -116,7 +116,7 @@ class BackupFormatIT {
         try (LocalDeployment target = LocalRedis.standalone().start()) {
             Restore.latest(copy).to(Deployment.parse(Copies.slow(target.uri()))).run();
             assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
-                    .isEqualTo(List.of("in the snapshot", "before the moment", "later one", "continued"));
+                    .isEqualTo(List.of("in the snapshot", "before the moment", "after it", "continued"));
         }
     }
 
@@ -133,7 +133,7 @@ class BackupFormatIT {
             target.primary().command("FLUSHALL");
             Restore.latest(stored).to(uri).run();
             assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
-                    .isEqualTo(List.of("in the snapshot", "before the moment", "later one"));
+                    .isEqualTo(List.of("in the snapshot", "before the moment", "after it"));
         }
     }
 

@@ -212,7 +212,7 @@ class BackupNightIT {
                             .check()
                             .warnings())
                     .anyMatch(text -> text.contains("No key in the files matches"))
-                    .anyMatch(text -> text.contains("An unfinished load"));
+                    .anyMatch(text -> text.contains("An interrupted restore or file import"));
         }
     }
 
@@ -350,7 +350,7 @@ class BackupNightIT {
                 try {
                     Awaitility.await().atMost(RunningBackup.BOUND).until(() -> {
                         source.primary().command("INCR", "count");
-                        return running.warnings.toString().contains("which no retained restore point needs");
+                        return running.warnings.toString().contains("Deleted the expired backup data");
                     });
                 } finally {
                     Files.delete(hangs);

@@ -178,14 +178,14 @@ class CutOverIT {
                             },
                             reported::add))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageFindingMatch("The target was emptied|a brief loss of the target")
+                    .hasMessageFindingMatch("The target was emptied|a lost connection to the target")
                     .hasMessageContaining("The source accepts writes again")
                     .hasMessageContaining("start");
             long acknowledged = load.acknowledged[0].get();
             Releases.endPauseOfRedis6(source);
             Awaitility.await().atMost(Duration.ofSeconds(8)).until(() -> load.acknowledged[0].get() > acknowledged + 5);
             assertThat(reported)
-                    .filteredOn(line -> !line.contains("Leaving the write pause on"))
+                    .filteredOn(line -> !line.contains("Not sending CLIENT UNPAUSE to"))
                     .hasSize(2);
         }
     }
@@ -204,8 +204,8 @@ class CutOverIT {
                             },
                             text -> {}))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("The source may have accepted writes again: ")
-                    .hasMessageContaining("The cut-over was cancelled");
+                    .hasMessageContaining("The write pause on the source may have ended early: ")
+                    .hasMessageContaining("The cut-over was aborted");
             assertThat(target.primary().command("EXISTS", MetadataKeys.UNNAMED.recordsKey()))
                     .isEqualTo(1L);
         }

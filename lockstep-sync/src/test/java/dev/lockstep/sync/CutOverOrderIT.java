@@ -96,7 +96,7 @@ class CutOverOrderIT {
                             .flatMap(node -> ((List<?>) node.command("KEYS", "lockstep:*")).stream()))
                     .map(String::valueOf)
                     .containsExactly(MetadataKeys.cutOverMarksKey());
-            assertThatThrownBy(CutOverOrder.to(at(fresh))::give).hasMessageContaining("already ended the copy");
+            assertThatThrownBy(CutOverOrder.to(at(fresh))::give).hasMessageContaining("a cut-over already completed");
 
             Copies.fill(fresh, "later:", 20, 10);
             Map<String, String> inUse = Contents.of(fresh, 1, 0);
@@ -138,7 +138,7 @@ class CutOverOrderIT {
                     Copies.slow(source, target, spool).copyName("a").include("a:*"),
                     Verify.between(at(source), at(target)).include("a:*").sharedTarget())) {
                 assertThatThrownBy(CutOverOrder.to(at(target))::give)
-                        .hasMessageContaining("The target has the named copies [a]");
+                        .hasMessageContaining("Specify --copy-name with one of: a");
                 CutOverOrder order = CutOverOrder.to(at(target)).copyName("a");
                 target.primary().command("SET", "a:3", "wrong");
                 OrderedCutOver first = order.give();
@@ -295,7 +295,7 @@ class CutOverOrderIT {
             try (Sync sync = takingOrders(source, target)) {
                 assertThatThrownBy(order::give).hasMessageContaining("has stopped reporting");
                 assertThat(lines)
-                        .filteredOn(line -> line.contains("has not reported for 3 s"))
+                        .filteredOn(line -> line.contains("has sent no status update for 3 s"))
                         .hasSize(1);
                 assertThat(sync.awaitOrderedCutOver(Duration.ZERO)).isEmpty();
             }
@@ -321,7 +321,7 @@ class CutOverOrderIT {
                 target.primary().command("SET", "key:1", "of the application");
                 target.clientLink(target.primary()).heal();
                 assertThatThrownBy(() -> cutOff.awaitOrderedCutOver(BOUND))
-                        .hasMessageContaining("A cut-over ended the copy");
+                        .hasMessageContaining("Cannot sync: a cut-over from");
             }
             assertThat(target.primary().command("GET", "key:1")).isEqualTo("of the application");
         }

@@ -143,7 +143,7 @@ class FaultsIT {
                 assertThatThrownBy(() -> sync.await(Duration.ofMillis(50), now -> {}))
                         .isInstanceOf(SyncException.class)
                         .hasMessageContaining(
-                                other.primary().port() + " has no record of this copy, and holds other data");
+                                other.primary().port() + " is not the same server as before, and holds other data");
             }
             assertThat(other.primary().command("GET", "other")).isEqualTo("1");
             server.command("REPLICAOF", "NO", "ONE");

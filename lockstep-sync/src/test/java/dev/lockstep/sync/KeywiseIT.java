@@ -150,7 +150,7 @@ class KeywiseIT {
                 assertThat(source.primary().calls("scan")).isEqualTo(scans);
                 Copies.awaitInStep(sync, BOUND);
             }
-            assertThat(warnings).singleElement().asString().contains("unknown command", "converges once writes stop");
+            assertThat(warnings).singleElement().asString().contains("unknown command", "the source once writes stop");
         }
     }
 

@@ -305,7 +305,7 @@ class LagIT {
             source.primary().kill();
             release.run();
 
-            await(() -> warnings.stream().anyMatch(text -> text.contains("waiting to be copied again: 1.")));
+            await(() -> warnings.stream().anyMatch(text -> text.contains("incomplete on the target (1 in total)")));
             assertThat(lane(sync).phase()).isEqualTo(SyncProgress.Phase.CATCH_UP);
             assertThat(String.valueOf(target.primary().command("SMEMBERS", MetadataKeys.UNNAMED.suspectKeysKey())))
                     .contains("session");

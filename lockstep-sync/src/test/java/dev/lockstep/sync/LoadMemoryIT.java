@@ -345,7 +345,7 @@ class LoadMemoryIT {
         server.command("CONFIG", "SET", "maxmemory-policy", policy);
         limit(used() + 5_000_000);
 
-        besideAWriter(() -> assertThatThrownBy(load::run).hasMessageContaining("The load stopped"));
+        besideAWriter(() -> assertThatThrownBy(load::run).hasMessageContaining("Stopped loading data"));
 
         assertThat(server.command("DBSIZE")).isEqualTo(0L);
     }
@@ -364,7 +364,7 @@ class LoadMemoryIT {
         server.command("FLUSHALL", "SYNC");
         limit(used() + 16_000_000);
 
-        besideAWriter(() -> assertThatThrownBy(load::run).hasMessageContaining("The load stopped"));
+        besideAWriter(() -> assertThatThrownBy(load::run).hasMessageContaining("Stopped loading data"));
     }
 
     @Test
@@ -374,7 +374,7 @@ class LoadMemoryIT {
         limit(used() - 1_000_000);
         Load load = loadOf(Existing.KEEP, repeated(4_000, "SET cart:# $"));
 
-        assertThatThrownBy(load::check).hasMessageContainingAll("OOM", "run it again");
+        assertThatThrownBy(load::check).hasMessageContainingAll("OOM", "run that command again");
         assertThatThrownBy(load::run).hasMessageContaining("a living process");
         assertThat(server.command("DBSIZE")).isEqualTo(8_001L);
 

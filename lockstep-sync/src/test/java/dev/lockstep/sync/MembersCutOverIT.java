@@ -79,7 +79,7 @@ class MembersCutOverIT {
             try (Members all = new Members(settings, 3)) {
                 all.each().forEach(sync -> takeOrders(sync, source, target, line -> {}));
                 assertThatThrownBy(() -> all.get(0).cutOver(BOUND, () -> true, line -> {}))
-                        .hasMessageContaining("Sync process (member) 0/3 cannot cut over on its own");
+                        .hasMessageContaining("The sync process with --member 0/3 cannot cut over on its own");
                 target.primary().command("SET", OF_LAST_MEMBER, "wrong");
                 OrderedCutOver unequal = order.give();
                 assertThat(unequal.cutOver().done()).isFalse();
@@ -194,7 +194,8 @@ class MembersCutOverIT {
                 });
                 takeOrders(all.get(1), source, target, line -> {});
                 takeOrders(last, source, target, line -> {});
-                assertThatThrownBy(CutOverOrder.to(at(target))::give).hasMessageContaining("cancelled by member 2/3");
+                assertThatThrownBy(CutOverOrder.to(at(target))::give)
+                        .hasMessageContaining("cancelled by sync" + " process 2/3");
                 all.each().set(2, settings.member(new Member(2, 3)).start());
                 Copies.fill(source, "later:", 300, 10);
                 SyncIT.assertEqual(source, target);

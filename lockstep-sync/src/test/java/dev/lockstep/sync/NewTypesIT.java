@@ -107,7 +107,7 @@ class NewTypesIT {
                 set,
                 settings -> settings,
                 "key 'k'",
-                "(type " + type + ")",
+                "(RDB type " + type + ")",
                 "--lose member-expiry",
                 "--exclude");
         copy(magic, set, settings -> settings.lose("member-expiry"));
@@ -126,7 +126,7 @@ class NewTypesIT {
 
     @Test
     void aPackedFileIsCalledOne() {
-        refused("VCS\1\0\0\0\0\0", new byte[0], settings -> settings, "compressed file of Valkey");
+        refused("VCS\1\0\0\0\0\0", new byte[0], settings -> settings, "compressed format of Valkey");
     }
 
     @ParameterizedTest

@@ -182,7 +182,7 @@ class NonBlockingWritesIT {
         assertThat(ServerFolders.load(target, ServerFolders.snapshot(source))
                         .run()
                         .warnings())
-                .anyMatch(warning -> warning.contains("blocks the target"));
+                .anyMatch(warning -> warning.contains("single blocking RESTORE"));
         assertEqual();
     }
 

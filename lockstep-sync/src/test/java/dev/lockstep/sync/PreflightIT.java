@@ -72,7 +72,7 @@ class PreflightIT {
                     .hasSize(3)
                     .anyMatch(text -> text.contains("(maxmemory-policy allkeys-lru)"))
                     .anyMatch(text -> text.contains("rejects writes: min-replicas-to-write is 1"))
-                    .anyMatch(text -> text.contains("The target has 1 key (--existing fail)"));
+                    .anyMatch(text -> text.contains("The target has 1 key, but --existing fail requires"));
 
             // The same stops a start, before anything is written.
             assertThatThrownBy(settings::start)
@@ -212,7 +212,7 @@ class PreflightIT {
                         .endsWith("Stop that process first");
             }
             assertThat(texts(settings.preflight(), Preflight.Weight.OK))
-                    .contains("The target already contains this copy, so sync will resume it");
+                    .contains("saved progress from an earlier sync, so sync will resume");
             assertThat(texts(settings.include("a*").preflight(), Preflight.Weight.FAILS))
                     .singleElement()
                     .asString()

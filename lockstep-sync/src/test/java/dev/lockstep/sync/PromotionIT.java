@@ -93,7 +93,7 @@ class PromotionIT {
     private static void awaitEnd(Sync sync) {
         await().atMost(BOUND)
                 .untilAsserted(() -> assertThatThrownBy(() -> sync.awaitOrderedCutOver(Duration.ZERO))
-                        .hasMessageContaining("cut-over --source-lost has ended this copy"));
+                        .hasMessageContaining("was promoted with cut-over --source-lost"));
     }
 
     /** Leaves a stopped copy that has lagged, so that its expiry times have grace. */
@@ -144,7 +144,7 @@ class PromotionIT {
                     .usingRecursiveComparison()
                     .ignoringFields("warnings")
                     .isEqualTo(result);
-            assertThat(repeated.warnings()).singleElement().asString().contains("an earlier promotion");
+            assertThat(repeated.warnings()).singleElement().asString().contains("was already promoted");
             assertThatThrownBy(settings::start).hasMessageContaining("--overwrite-cut-over " + result.promotedAt());
             await().atMost(BOUND)
                     .untilAsserted(() ->
@@ -488,7 +488,7 @@ class PromotionIT {
 
     @Tag("long")
     @ParameterizedTest
-    @CsvSource({"maxmemory, 5mb, OOM, maxmemory", "min-replicas-to-write, 2, NOREPLICAS, refuses writes"})
+    @CsvSource({"maxmemory, 5mb, OOM, maxmemory", "min-replicas-to-write, 2, NOREPLICAS, rejects writes"})
     void aTargetThatRefusesWritesIsRefusedWhileTheCopyKeepsItsSpool(
             String setting, String value, String error, String refusal) throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();

@@ -115,7 +115,7 @@ class RecordedLinkIT {
                 refusedBeforeTheCopy(settings, "function libraries", "FUNCTION DELETE");
             }
             assumeTrue(Releases.knows(target, "FUNCTION"));
-            refusedBeforeTheCopy(settings, "key 'ar'", "an array (type 28)", "--exclude");
+            refusedBeforeTheCopy(settings, "key 'ar'", "an array (RDB type 28)", "--exclude");
             List<String> excluded = new ArrayList<>();
             settings = excluding(settings, excluded, "ar");
             if (!keepsTimes) {
@@ -126,7 +126,7 @@ class RecordedLinkIT {
                 refusedBeforeTheCopy(settings, "key 'v'", "a vector set", "--exclude");
                 settings = excluding(settings, excluded, "v");
             }
-            refusedBeforeTheCopy(settings, "key 'ints'", "an array (type 28)", "--exclude");
+            refusedBeforeTheCopy(settings, "key 'ints'", "an array (RDB type 28)", "--exclude");
             settings = excluding(settings, excluded, "ints");
             refusedBeforeTheCopy(settings, "key 'x'", "--lose released-entries");
             settings =

@@ -120,8 +120,8 @@ class SelectionIT {
                 writer.flush();
                 assertThatThrownBy(() -> sync.await(Duration.ofMillis(50), progress -> {}))
                         .isInstanceOf(SyncException.class)
-                        .hasMessageContaining("The copy stopped before offset ")
-                        .hasMessageContaining("RENAME derives the selected key 'in:count'");
+                        .hasMessageContaining("Sync stopped before offset ")
+                        .hasMessageContaining("RENAME computes the key 'in:count'");
             }
         }
     }

@@ -176,8 +176,8 @@ class SeveralSourcesIT {
             Map<String, String> before = Contents.of(target, 1, 0);
             int keys = Copies.count(target, "");
             String drop = "HDEL '" + REGISTER + "' copy:a";
-            assertRefused(intruder.copyName("b"), "copy 'b'", "copy 'a'", "would both become 'a:1'", drop);
-            assertRefused(intruder, "named copies [a]", drop);
+            assertRefused(intruder.copyName("b"), "sync 'b'", "sync 'a'", "would both become 'a:1'", drop);
+            assertRefused(intruder, "other syncs (--copy-name a)", drop);
             assertThat(Contents.of(target, 1, 0)).isEqualTo(before);
             assertThat(Copies.count(target, "")).isEqualTo(keys);
 
@@ -201,7 +201,7 @@ class SeveralSourcesIT {
             Copies.fill(one, "key:", 10, 5);
             Copies.inStep(Copies.slow(one, target, spool).include("key:*"), BOUND)
                     .close();
-            assertRefused(copy("b", two, target), "a copy without a name");
+            assertRefused(copy("b", two, target), "another sync that has no name");
             assertThat(Copies.count(target, MetadataKeys.PREFIX + "b:")).isZero();
         }
     }

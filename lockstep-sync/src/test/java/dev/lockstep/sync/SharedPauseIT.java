@@ -52,7 +52,7 @@ class SharedPauseIT {
                 assertThat(second.cutOver(HOLD, () -> false, steps::add).done()).isFalse();
                 assertThat(primary.calls("client|unpause")).isEqualTo(alone);
             }
-            assertThat(steps).noneMatch(line -> line.contains("Leaving the write pause on"));
+            assertThat(steps).noneMatch(line -> line.contains("Not sending CLIENT UNPAUSE to"));
 
             // The other one pauses later, and then earlier.
             Proof overtaken = () -> !first.cutOver(HOLD, () -> true, line -> {}).done();
@@ -60,7 +60,7 @@ class SharedPauseIT {
             assertThat(second.cutOver(HOLD, () -> false, steps::add).done()).isFalse();
             assertThat(primary.calls("client|unpause")).isEqualTo(2);
             assertThat(steps)
-                    .filteredOn(line -> line.contains("Leaving the write pause on"))
+                    .filteredOn(line -> line.contains("Not sending CLIENT UNPAUSE to"))
                     .hasSize(2);
             assertThat(second.cutOver(HOLD, () -> true, steps::add).done()).isTrue();
         }

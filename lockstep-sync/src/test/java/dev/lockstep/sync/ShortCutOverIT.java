@@ -130,7 +130,7 @@ class ShortCutOverIT {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            Comparing while | redis.call('SET', 'key:7', 'other')                       | 0 | key:7 | VALUE
+            Comparing source| redis.call('SET', 'key:7', 'other')                       | 0 | key:7 | VALUE
             Pausing writes  | redis.call('SET', 'key:7', 'other')                       | 0 | key:7 | VALUE
             Pausing writes  | redis.call('DEL', 'key:7')                                | 0 | key:7 | MISSING
             Pausing writes  | redis.call('EXPIRE', 'key:7', 1000)                       | 0 | key:7 | EXPIRY
@@ -202,7 +202,7 @@ class ShortCutOverIT {
                 Sync sync = Copies.slow(source, target, spool).start()) {
             assertThatThrownBy(() -> cutOver(sync, source, target, COMPARING, () -> swap(source, target)))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContainingAll("was started 3 times", "Writes were not paused", "--compare-paused");
+                    .hasMessageContainingAll("Gave up after 3 attempts", "Writes were not paused", "--compare-paused");
             assertNeverPaused(source);
         }
     }

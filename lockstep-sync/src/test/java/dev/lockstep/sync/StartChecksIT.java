@@ -251,7 +251,7 @@ class StartChecksIT {
             assertThat(found.obstacles())
                     .singleElement()
                     .asString()
-                    .contains("The comparison is not allowed to run type");
+                    .contains("comparison before a cut-over is not allowed to run type");
             assertThat(found.toString()).contains("Cannot track key changes");
         }
     }

@@ -237,7 +237,7 @@ class StreamsIT {
                     .contains(
                             "key 'a'",
                             "key 'a-large-one'",
-                            "an array (type 28)",
+                            "an array (RDB type 28)",
                             "key 's'",
                             "--lose released-entries --lose duplicate-ids");
             List<String> warnings = new ArrayList<>();

@@ -185,7 +185,7 @@ class SyncIT {
             spool = other;
             assertThatThrownBy(() -> start(source, target))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("Another process copies to this target: process "
+                    .hasMessageContaining("Another process is copying to this target: process "
                             + ProcessHandle.current().pid());
         }
     }

@@ -115,7 +115,7 @@ class TargetIdentityIT {
             Awaitility.await()
                     .atMost(BOUND)
                     .untilAsserted(() -> assertThatThrownBy(() -> sync.awaitInStep(Duration.ZERO))
-                            .hasMessageContaining("has no record of this copy, and holds other data"));
+                            .hasMessageContaining("is not the same server as before, and holds other data"));
         }
         assertThat(Copies.count(other, THEIR_KEYS)).isEqualTo(10);
         assertThat(Copies.count(other, "later:")).isZero();
@@ -134,11 +134,12 @@ class TargetIdentityIT {
             assertThatThrownBy(pinned::start)
                     .isInstanceOf(SyncException.class)
                     .hasMessageContainingAll(
-                            "is not the pinned target", pinFile().toString());
+                            "is not the target that --pin-target recorded",
+                            pinFile().toString());
             assertThat(pinned.preflight().obstacles())
                     .singleElement()
                     .asString()
-                    .contains("is not the pinned target");
+                    .contains("is not the target that --pin-target recorded");
             assertThat(other.primary().command("DBSIZE")).isEqualTo(10L);
 
             Files.writeString(pinFile(), "");

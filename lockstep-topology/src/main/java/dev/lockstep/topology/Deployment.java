@@ -532,10 +532,11 @@ public final class Deployment {
                                 + mode + "; use redis-sentinel:// for sentinels");
             }
             if (login.username() != null && !login.hasPassword()) {
-                throw new IllegalArgumentException("User " + login.username() + " has no password");
+                throw new IllegalArgumentException("No password is specified for user " + login.username());
             }
             if (sentinelLogin.username() != null && !sentinelLogin.hasPassword()) {
-                throw new IllegalArgumentException("Sentinel user " + sentinelLogin.username() + " has no password");
+                throw new IllegalArgumentException(
+                        "No password is specified for sentinel user " + sentinelLogin.username());
             }
             Builder settings = new Builder(this, mode);
             settings.loadSslCustomizers();
@@ -556,7 +557,7 @@ public final class Deployment {
 
         private static Duration requirePositive(String name, Duration duration) {
             if (duration.isZero() || duration.isNegative()) {
-                throw new IllegalArgumentException(name + " must be positive, but was " + duration);
+                throw new IllegalArgumentException(name + " must be positive, but was " + duration.toMillis() + " ms");
             }
             return duration;
         }

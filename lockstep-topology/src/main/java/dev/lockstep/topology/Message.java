@@ -16,15 +16,13 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> A text for users that can be shown in several languages: an ID and its arguments.
+ * A text for users that can be shown in several languages: an ID and its arguments. Applications need only {@link #format} and
+ * {@link #toString}. IDs and wording may change between releases.
  *
  * <p>The ID {@code doctor.no-replica.risk} is a key of {@code dev/lockstep/doctor/messages.properties} and its translations. A template
  * has the syntax of {@link java.text.MessageFormat}, but an apostrophe stands for itself. Messages are stored, so a template needs a new
  * ID if the meaning of its arguments changes.
- *
- * @hidden
  */
-@SuppressWarnings("InvalidBlockTag")
 public final class Message implements Serializable {
 
     private static final long serialVersionUID = 1L;
@@ -33,11 +31,7 @@ public final class Message implements Serializable {
     /** No text. Lists leave it out. */
     public static final Message EMPTY = verbatim("");
 
-    /**
-     * How the parts of a list are joined.
-     *
-     * @hidden
-     */
+    /** How the parts of a list are joined. */
     public enum Separator {
         NONE,
         SPACE,
@@ -52,11 +46,7 @@ public final class Message implements Serializable {
         private final String id = "topology.separator." + name().toLowerCase(Locale.ROOT);
     }
 
-    /**
-     * An exception whose message can be translated.
-     *
-     * @hidden
-     */
+    /** An exception whose message can be translated. */
     public interface Carrier {
         /** What {@code getMessage()} returns in English; null if it is only known as text. */
         @Nullable

@@ -1,18 +1,18 @@
 package dev.lockstep.topology;
 
-import java.util.regex.Pattern;
-import java.util.regex.Matcher;
-import java.util.List;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.NodeLine;
 import dev.lockstep.topology.internal.decide.ClusterNodes;
 import java.util.BitSet;
 import java.util.Collections;
+import java.util.List;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -72,7 +72,8 @@ public final class SlotTable {
 
     /** The primaries that own no slots and are flagged as failed. After a failover, the former primary is among them. */
     public List<NodeAddress> failedWithoutSlots() {
-        return clusterNodes.lines()
+        return clusterNodes
+                .lines()
                 .filter(line -> line.contains("master,fail "))
                 .map(NodeLine::parse)
                 .filter(line -> line.ranges().isEmpty())

@@ -272,8 +272,8 @@ class DeploymentTest {
                 "rediss://h?caFile=/does/not/exist.pem | cannot be read",
                 "redis://h?clientName=%zz | two hexadecimal digits",
                 "redis://h?clientName=%4 | two hexadecimal digits",
-                "redis-sentinel://h?sentinelUsername=x#m | has no password",
-                "redis://user:@h | has no password",
+                "redis-sentinel://h?sentinelUsername=x#m | No password is specified for sentinel user x",
+                "redis://user:@h | No password is specified for user user",
             })
     void a_wrong_uri_is_refused_with_what_was_expected(String uri, String text) {
         assertThatThrownBy(() -> parse(uri))

@@ -115,7 +115,7 @@ class SwitchoverAdviceIT {
             replica.command("CONFIG", "SET", "maxmemory", "1000");
             assertThat(refusal(servers.uri()))
                     .contains(
-                            "user shop could not authenticate to " + at(replica),
+                            "user shop would be unable to authenticate to " + at(replica),
                             "the user is currently connected",
                             "--accept-differences",
                             "ACL SETUSER shop resetkeys",
@@ -130,8 +130,8 @@ class SwitchoverAdviceIT {
             SentinelSwitchoverIT.switchTo(servers.uri(), null, reported::add);
             assertThat(reported).anyMatch(line -> line.contains("min-replicas-to-write is '1', not '0'"));
             assertThat(reported.stream().takeWhile(line -> !line.startsWith("Writes are paused")))
-                    .anyMatch(
-                            line -> line.startsWith("Warning: user leftover could not authenticate to " + at(replica)));
+                    .anyMatch(line -> line.startsWith(
+                            "Warning: user leftover would be unable to authenticate" + " to " + at(replica)));
         }
     }
 
@@ -222,7 +222,7 @@ class SwitchoverAdviceIT {
                 LocalRedis.cluster().shards(1).password(SECRET).start()) {
             servers.primary().command("ACL", "SETUSER", "default", ">newer");
             assertThat(refusal(servers.uri()))
-                    .contains("user default could not authenticate")
+                    .contains("user default would be unable to authenticate")
                     .doesNotContain("newer");
         }
     }

@@ -91,7 +91,8 @@ public final class WatchSettings {
 
     private String validateNewName(String name) {
         if (name.isBlank() || name.length() > MAX_NAME_LENGTH || name.chars().anyMatch(Character::isISOControl)) {
-            throw new IllegalArgumentException("Invalid name (length " + name.length() + "): expected 1 to "
+            throw new IllegalArgumentException("Invalid deployment, sync job or backup name"
+                    + " (length " + name.length() + "): expected 1 to "
                     + MAX_NAME_LENGTH + " characters on one line, as in shop=redis://host:6379");
         }
         if (names().contains(name)) {

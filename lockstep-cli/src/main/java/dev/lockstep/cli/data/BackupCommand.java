@@ -199,7 +199,7 @@ public final class BackupCommand implements Callable<Integer> {
     private Backup configureBackup(Output output) {
         common.rejectOptions(
                 moment == null ? List.of() : INCOMPATIBLE_WITH_MOMENT,
-                "--moment; set it on the running backup instead");
+                "--moment, which only adds a restore point to a running backup");
         if (from == null) {
             throw common.usageError("Missing required option: '--from=URI'");
         }

@@ -8,6 +8,7 @@ import dev.lockstep.cli.shared.Table;
 import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.LossCandidate;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -94,12 +95,11 @@ record BackupList(
         return keys == null ? "?" : String.format(Locale.ROOT, "%,d", keys);
     }
 
-    void print(Output output) {
+    void print(Output output, Path folder) {
         output.line("Backup of " + deployment
                 + (keepSeconds == null
                         ? ""
-                        : ", retention " + DurationConverter.format(Duration.ofSeconds(keepSeconds)))
-                + ". Checksums were not checked; use verify for that.");
+                        : ", retention " + DurationConverter.format(Duration.ofSeconds(keepSeconds))));
         // A title that starts with '>' aligns its column to the right.
         Table table = new Table("FROM", "TO", ">KEYS AT START", ">KEYS AT END", ">SIZE", "FOLLOWED BY");
         for (Period period : periods) {
@@ -117,7 +117,7 @@ record BackupList(
                     gapNote);
         }
         if (periods.isEmpty()) {
-            output.line("No time range can be restored.");
+            output.line("This backup has no restorable time range.");
         } else {
             table.lines().forEach(line -> output.line(line.toString()));
         }
@@ -131,14 +131,16 @@ record BackupList(
             lastHeading = heading;
             String label = switch (item.candidate) {
                 case LAST -> "Restore point before the loss";
-                case EARLIEST -> "Earliest candidate";
-                case LATEST -> "Latest candidate";
-                case PEAK -> "Last peak in key count before the loss (a later restore point may be better)";
+                case EARLIEST -> "Earliest candidate restore point";
+                case LATEST -> "Latest candidate restore point";
+                case PEAK -> "Restore point at the last peak in key count (a later one may be better)";
             };
             output.line("  " + label + ": " + item.moment + ", "
                     + (item.keys == null ? "key count unknown" : Plural.of(item.keys, "key")) + ", at "
                     + item.momentTime + (item.pinned ? " (pinned; unpin with backup --release)" : ""));
         }
         damage.forEach(place -> output.line("Corrupt: " + place));
+        output.line("This listing does not verify checksums. To verify them, run:");
+        output.line("  " + Output.commandName() + " verify '" + folder.toString().replace("'", "'\\''") + "'");
     }
 }

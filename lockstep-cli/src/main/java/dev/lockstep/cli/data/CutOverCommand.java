@@ -143,9 +143,8 @@ public final class CutOverCommand implements Callable<Integer> {
         if (sourceLost) {
             return promote(output);
         }
-        common.rejectOptions(
-                List.of("--dry-run", "--accept-incomplete", "--ignore-live-source"),
-                "a regular cut-over; it requires --source-lost");
+        common.rejectOptionsRequiring(
+                List.of("--dry-run", "--accept-incomplete", "--ignore-live-source"), "--source-lost");
         CutOverOrder request = common.validate(this::buildRequest).listener(new CutOverListener() {
             @Override
             public void step(String line) {
@@ -197,7 +196,7 @@ public final class CutOverCommand implements Callable<Integer> {
      * delete sync's checkpoint key, which forces a full copy. The key's hash tag is fixed.
      */
     private String adviceAfterFailure(CutOverFacts facts) {
-        return "sync keeps running"
+        return "The sync keeps running"
                 + (facts.exitCode() == ExitCode.FINDINGS
                         ? ". Stop all other writers to the target, then force a new full copy by running DEL '"
                                 + checkpointKey() + "' on the target"

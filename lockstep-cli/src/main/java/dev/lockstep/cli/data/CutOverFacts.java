@@ -62,8 +62,8 @@ record CutOverFacts(
                                     + " and stay paused for another " + formatMillis(heldMillis)
                                     + ". After that, the source accepts writes again.");
         } else {
-            output.line("Cut-over aborted: the source accepts writes again (paused for " + formatMillis(pausedMillis)
-                    + "). The sync state is unchanged, and " + adviceAfterFailure + ".");
+            output.line("Cut-over aborted: do not switch to the target. The source accepts writes (paused for "
+                    + formatMillis(pausedMillis) + "). " + adviceAfterFailure + ".");
         }
     }
 

@@ -61,7 +61,7 @@ record FolderFacts(
             return new AgeCheck(
                     ok,
                     time.toString(),
-                    "the latest restore point is usable, " + (ok ? "and not" : "but") + " older than "
+                    "the latest restore point is usable " + (ok ? "and within" : "but older than") + " --max-age "
                             + DurationConverter.format(maxAge));
         }
     }

@@ -54,7 +54,7 @@ final class KeySelectionOptions {
     @Option(
             names = "--copy-name",
             paramLabel = "NAME",
-            description = "Name of this copy, if several sources share one target. Use the options above to keep"
+            description = "Name of this sync, if several sources share one target. Use the options above to keep"
                     + " their keys from overlapping. Function libraries that exist only in the target are"
                     + " ignored.",
             order = 7)

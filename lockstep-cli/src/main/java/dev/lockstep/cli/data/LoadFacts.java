@@ -54,7 +54,7 @@ record LoadFacts(
     }
 
     void print(Output output) {
-        files.forEach(file -> output.line("Read " + file));
+        files.forEach(file -> output.line("Input: " + file));
         damage.forEach(place -> output.line("Skipped: " + place + "."));
         String contents = Plural.of(keys, "key") + (commands == 0 ? "" : " in snapshots") + " and "
                 + Plural.of(commands, "command") + " (" + SizeConverter.format(bytes) + ")";
@@ -62,10 +62,10 @@ record LoadFacts(
             output.line("The files contain " + contents
                     + (memoryUnknown
                             ? ". Cannot determine whether they fit in the target's memory; see the warning."
-                            : ". The checks found no blocking problems."));
+                            : ". No blocking problems found."));
             return;
         }
         output.line("Processed " + contents + ". " + target + " now has " + Plural.of(targetKeys, "key")
-                + (expired == 0 ? "" : "; " + Plural.of(expired, "key") + " had already expired") + ".");
+                + (expired == 0 ? "" : "; skipped " + Plural.of(expired, "expired key")) + ".");
     }
 }

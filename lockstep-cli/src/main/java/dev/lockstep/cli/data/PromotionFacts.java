@@ -30,7 +30,7 @@ record PromotionFacts(
         private String describe(Instant now) {
             String label = slots.equals(SlotRange.ALL.brief()) ? "All slots: " : "Slots " + slots + ": ";
             if (!complete) {
-                return (slots.isEmpty() ? "A new shard: " : label) + "incomplete, because " + problem + ".";
+                return (slots.isEmpty() ? "New source shard: " : label) + "incomplete, because " + problem + ".";
             }
             return label
                     + (syncedUntil == null

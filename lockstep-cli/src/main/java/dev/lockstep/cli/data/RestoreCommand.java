@@ -202,7 +202,7 @@ public final class RestoreCommand implements Callable<Integer> {
                         .toList(),
                 "--list");
         BackupList facts = BackupList.of(BackupListing.of(folder));
-        output.result(facts, facts::print);
+        output.result(facts, stdout -> facts.print(stdout, folder));
         return ExitCode.OK.code();
     }
 

@@ -64,18 +64,30 @@ record RestoreFacts(
                     + folder.path.replace("'", "'\\''") + "'"
                     + (folders.size() > 1 ? " --port " + port++ + "  # slots " + folder.slots : ""));
         }
-        String when = time + " (" + BigDecimal.valueOf(epochMillis, 3) + ")";
+        String when = time + " (Unix time " + BigDecimal.valueOf(epochMillis, 3) + ")";
         if (!leftOut.isEmpty()) {
             leftOut.forEach(part -> output.line("Skipped: " + part + "."));
-            output.line("Partial restore: shards are restored as far as possible and may be at different times,"
-                    + " the latest at " + when + ".");
+            output.line("Partial restore: shards were restored as far as possible, so they may be at different"
+                    + " points in time. The latest is " + when + ".");
         } else if (load != null && !load.damage().isEmpty()) {
-            output.line("Partial restore: some data of restore point " + when + " is corrupt.");
-        } else if (exact) {
+            output.line("Partial restore: corrupt data was skipped. Restore point: " + when + ".");
+        } else {
+            printRestorePoint(output, when);
+            if (load == null) {
+                output.line("Restore complete. Run the " + (folders.size() == 1 ? "command" : "commands")
+                        + " above to serve the data.");
+            } else {
+                output.line(load.loaded() ? "Restore complete." : "Dry run: nothing was restored.");
+            }
+        }
+    }
+
+    private void printRestorePoint(Output output, String when) {
+        if (exact) {
             output.line("Restore point: '" + name + "', " + when + ", consistent across all shards.");
         } else if (name != null) {
             output.line("Restore point: '" + name + "', " + when
-                    + ", marked automatically when the backup detected a key loss.");
+                    + ", created automatically when the backup detected a key loss.");
         } else {
             output.line("Restore point: " + when + ", accurate to a few milliseconds on each shard.");
         }

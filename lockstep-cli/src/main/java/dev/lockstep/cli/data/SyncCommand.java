@@ -68,9 +68,9 @@ import picocli.CommandLine.Option;
             "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Exit codes (see also ${ROOT-COMMAND-NAME} --help):",
-            "  0    stopped by Ctrl-C, or --until-caught-up, a cut-over or a load completed",
+            "  0    stopped by Ctrl-C, or --until-caught-up, a cut-over or a file import completed",
             "  3    source and target differ at the cut-over, or --salvage skipped data",
-            "  130  --until-caught-up, --cut-over or a load was interrupted",
+            "  130  --until-caught-up, --cut-over or a file import was interrupted",
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} sync --from redis://old:6379 --to redis-cluster://new:7000",
@@ -280,9 +280,9 @@ public final class SyncCommand implements Callable<Integer> {
         if (!deployments.files().isEmpty()) {
             return load(output);
         }
-        common.rejectOptions(
+        common.rejectOptionsRequiring(
                 List.of("--salvage", "--allow-eviction", "--ignore-target-memory", "--require-fit", "--kept-keys"),
-                "a live source; it requires --from file:PATH");
+                "--from file:PATH");
         if (existing == Existing.KEEP) {
             throw common.usageError("--existing keep works only with --from file:PATH and with restore, because a"
                     + " continuous sync must be the only writer of its keys. Use fail or replace");
@@ -380,7 +380,7 @@ public final class SyncCommand implements Callable<Integer> {
             // First, so that a port that is taken leaves the servers untouched.
             access.map(service::listen).ifPresent(uri -> log.printMessage("Listening on " + uri));
             log.info("Copying from " + deployments.from() + " to " + deployments.to()
-                    + (member.isOnly() ? "" : " as member " + member));
+                    + (member.isOnly() ? "" : " with --member " + member));
             try (Sync sync = settings.listener(log).start()) {
                 log.attach(sync);
                 service.attach(sync);
@@ -398,6 +398,11 @@ public final class SyncCommand implements Callable<Integer> {
                     log.info(
                             "Cut-over complete; sync has ended. If restarted, it will refuse to overwrite this target");
                     return ExitCode.OK;
+                }
+                if (untilCaughtUp && !cutOver && !output.isJson()) {
+                    log.printMessage("Done: the target has caught up with the source"
+                            + (member.isOnly() ? "" : " for the slots of --member " + member)
+                            + ". To copy later writes, run sync again.");
                 }
                 // With --cut-over, the copy has caught up, so cut over now. Otherwise report the ordered cut-over, if
                 // there was one.
@@ -465,7 +470,7 @@ public final class SyncCommand implements Callable<Integer> {
         } catch (TopologyException e) { // not a failure to connect: the copy was already running
             throw new SyncException(
                     "Cannot compare source and target: " + e.getMessage()
-                            + ". The source accepts writes again, and the sync state is unchanged. Retry the cut-over",
+                            + ". The cut-over was aborted, and the source accepts writes. Run the command again",
                     e);
         }
         return report(
@@ -480,7 +485,7 @@ public final class SyncCommand implements Callable<Integer> {
 
     private ExitCode report(OrderedCutOver result, Output output) {
         CutOverFacts facts = CutOverFacts.of(deployments.to(), keys.hasPatterns(), result);
-        output.result(facts, stdout -> facts.print(stdout, "you can rerun the command to resume"));
+        output.result(facts, stdout -> facts.print(stdout, "Run the command again to resume the sync"));
         return facts.exitCode();
     }
 

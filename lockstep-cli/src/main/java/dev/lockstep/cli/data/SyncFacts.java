@@ -1,5 +1,6 @@
 package dev.lockstep.cli.data;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import dev.lockstep.sync.SyncProgress;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -39,6 +40,7 @@ record SyncFacts(
      * @param lagBytes how much of the stream the target does not hold yet; null before the full copy is done
      * @param lagMillis how long the oldest of those bytes has waited here; null before the full copy is done
      * @param problem what blocks the copy, or keeps it from becoming live; null if nothing does
+     * @param stalled whether the problem stops all progress
      */
     record ShardFacts(
             String shard,
@@ -52,7 +54,8 @@ record SyncFacts(
             long commands,
             @Nullable Long lagBytes,
             @Nullable Long lagMillis,
-            @Nullable String problem) {
+            @Nullable String problem,
+            @JsonIgnore boolean stalled) {
 
         static ShardFacts of(SyncProgress.Lane progress, @Nullable Long keysPerSecond, @Nullable Long bytesPerSecond) {
             boolean copying = progress.phase() == SyncProgress.Phase.FULL_COPY;
@@ -72,7 +75,8 @@ record SyncFacts(
                     progress.units(),
                     streaming ? progress.lagBytes() : null,
                     streaming ? progress.lagMillis() : null,
-                    progress.problem().isEmpty() ? null : progress.problem());
+                    progress.problem().isEmpty() ? null : progress.problem(),
+                    progress.isHindered());
         }
     }
 }

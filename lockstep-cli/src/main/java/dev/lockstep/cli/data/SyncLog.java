@@ -131,7 +131,7 @@ final class SyncLog implements SyncListener, CutOverListener {
     /** Logs where the next start continues. */
     void logResumePoint(Path spool) {
         if (sync == null) {
-            info("Stopped before the copy began. The next run resumes from the checkpoint in the target");
+            info("Stopped before copying began. The next run resumes from the checkpoint in the target");
             return;
         }
         if (keyByKey) {

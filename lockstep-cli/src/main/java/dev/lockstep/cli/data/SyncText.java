@@ -41,7 +41,7 @@ final class SyncText {
                     shard.secondsLeft() == null ? "" : formatSeconds(shard.secondsLeft()),
                     shard.lagBytes() == null ? "" : SizeConverter.format(shard.lagBytes()),
                     lagTime(shard.lagMillis()),
-                    shard.problem() == null ? "" : shard.problem());
+                    problem(shard));
         }
         lines.addAll(table.lines());
         return lines;
@@ -53,7 +53,7 @@ final class SyncText {
     }
 
     private static String member(SyncFacts facts) {
-        return facts.member() == null ? "" : "  member " + facts.member();
+        return facts.member() == null ? "" : "  --member " + facts.member();
     }
 
     private static String text(ShardFacts shard) {
@@ -73,7 +73,15 @@ final class SyncText {
                     + (shard.bytesPerSecond() == null ? "" : ", " + rate(shard));
         }
         return shard.shard() + ": " + phase(shard) + (details.isEmpty() ? "" : ", " + details)
-                + (shard.problem() == null ? "" : " (" + shard.problem() + ")");
+                + (shard.problem() == null ? "" : " (" + problem(shard) + ")");
+    }
+
+    /** A stalled shard keeps its phase, even "live", so the problem must say whether data still flows. */
+    private static String problem(ShardFacts shard) {
+        if (shard.problem() == null) {
+            return "";
+        }
+        return (shard.stalled() ? "stalled, retrying: " : "warning: ") + shard.problem();
     }
 
     private static boolean isCopying(ShardFacts shard) {

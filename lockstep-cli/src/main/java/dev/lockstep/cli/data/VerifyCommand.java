@@ -169,7 +169,7 @@ public final class VerifyCommand implements Callable<Integer> {
         if (deep) {
             return restoreAndCompare(files, progress, output);
         }
-        common.rejectOptions(COMPARISON_OPTIONS, "a directory unless --deep is set");
+        common.rejectOptions(COMPARISON_OPTIONS, "a directory (DIR) unless --deep is set");
         return reportFolder(files, readFolder(files, progress), /* compared= */ null, progress, output);
     }
 
@@ -226,7 +226,7 @@ public final class VerifyCommand implements Callable<Integer> {
 
     private Verify configureVerify() {
         if (folder == null) {
-            common.rejectOptions(List.of("--deep", "--max-age"), "--from and --to alone; it requires a directory");
+            common.rejectOptionsRequiring(List.of("--deep", "--max-age"), "a backup directory (DIR)");
         } else {
             common.rejectOptions(List.of("--fail-on-empty", "--member"), "a directory");
         }

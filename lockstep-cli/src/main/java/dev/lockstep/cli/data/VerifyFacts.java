@@ -75,16 +75,16 @@ record VerifyFacts(
                 Locale.ROOT,
                 "%s%s: %s compared, %,d different%s",
                 verdict,
-                member == null ? "" : " for member " + member,
+                member == null ? "" : " for --member " + member,
                 Plural.of(keys, "key"),
                 differing,
                 unsettled == 0 ? "" : String.format(Locale.ROOT, ", %,d inconclusive", unsettled)));
         if (member != null) {
-            output.line("Only this member's keys were compared. Source and target are equal if all members"
-                    + " report EQUAL.");
+            output.line("Only this part of the keys was compared. Source and target are equal if every --member"
+                    + " run reports EQUAL.");
         }
         if (noKeyChosen) {
-            output.line("No key in the source or target" + (member == null ? "" : " (for this member)")
+            output.line("No key in the source or target" + (member == null ? "" : " (in this part of the keys)")
                     + " matches the patterns. Check --include and --exclude.");
         }
         print(output, "DIFFERENCE", differences, differing);

@@ -43,7 +43,7 @@ final class DrillOptions {
             names = "--workload",
             paramLabel = "WHAT",
             description =
-                    "What to test: client (its guarantees), sync (the copy matches the source) or database (caches"
+                    "What to test: client (its guarantees), sync (the target matches the source) or database (caches"
                             + " match the database). Default: client.",
             order = 0)
     private String workload = Workload.CLIENT.id();

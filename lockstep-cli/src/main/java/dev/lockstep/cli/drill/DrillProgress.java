@@ -2,6 +2,7 @@ package dev.lockstep.cli.drill;
 
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.drill.DrillListener;
+import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
@@ -36,8 +37,7 @@ final class DrillProgress implements DrillListener {
     public void onProgress(Progress progress) {
         String clients = progress.clients().stream().map(DrillProgress::text).collect(Collectors.joining("  "));
         String text = progress.atNanos() / NANOS_PER_SECOND + "/" + progress.lengthNanos() / NANOS_PER_SECOND + " s  "
-                + (progress.primaries().size() == 1 ? "primary " : "primaries ")
-                + String.join(" ", progress.primaries()) + "  " + clients;
+                + describePrimaries(progress.primaries()) + "  " + clients;
         printStatus(progress.atNanos(), text);
     }
 
@@ -55,6 +55,19 @@ final class DrillProgress implements DrillListener {
         }
     }
 
+    /** @param primaries the name of each shard's primary, or {@code none} */
+    static String describePrimaries(List<String> primaries) {
+        List<String> up =
+                primaries.stream().filter(name -> !name.equals("none")).toList();
+        if (up.isEmpty()) {
+            return primaries.size() == 1 ? "primary is down" : "all primaries are down";
+        }
+        int down = primaries.size() - up.size();
+        return (primaries.size() == 1 ? "primary " : "primaries ")
+                + String.join(", ", up)
+                + (down == 0 ? "" : " (" + down + " down)");
+    }
+
     private static String text(Calls calls) {
         return calls.client() + " " + calls.perSecond() + "/s"
                 + (calls.callsFailed() == 0 ? "" : " (" + calls.callsFailed() + " failed)");
@@ -62,6 +75,7 @@ final class DrillProgress implements DrillListener {
 
     private void printLine(String text) {
         if (terminal) {
+            // The first phase thus announces the progress line before any child JVM starts.
             output.rewriteProgress("");
         }
         output.progress(text);

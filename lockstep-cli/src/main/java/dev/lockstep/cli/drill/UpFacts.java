@@ -85,7 +85,7 @@ record UpFacts(
             output.line("              " + primary + "   (the primary, until a failover)");
             output.line("  Python      " + pythonSentinel());
         }
-        String displayedUri = uri.equals(maskedUri) ? uri : "<the first line>"; // print passwords only once
+        String displayedUri = uri.equals(maskedUri) ? uri : "<URI above>"; // print passwords only once
         output.line("  Java        Lockstep.connect(\"" + displayedUri + "\")");
         output.line("  status      " + Output.commandName() + " status --watch '" + displayedUri + "'");
         output.line("");

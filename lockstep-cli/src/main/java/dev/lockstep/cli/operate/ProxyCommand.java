@@ -165,14 +165,15 @@ public final class ProxyCommand implements Callable<Integer> {
                 if (http != null) {
                     print.accept("Metrics are at " + http.uri().resolve("/metrics"));
                 }
-                print.accept("The proxy listens on "
+                print.accept("Proxy listening on "
                         + new NodeAddress(
                                 proxy.address().getHostString(), proxy.address().getPort()));
                 try {
                     Systemd.notifyReady();
                     new CountDownLatch(1).await();
                 } catch (InterruptedException stopSignal) {
-                    print.accept("Draining. Open connections: " + proxy.status().connections());
+                    print.accept("Shutting down; draining open connections: "
+                            + proxy.status().connections());
                     proxy.drain(drain);
                 }
                 return ExitCode.OK;

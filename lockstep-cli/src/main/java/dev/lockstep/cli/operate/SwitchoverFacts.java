@@ -49,7 +49,7 @@ record SwitchoverFacts(
         output.line("  writes lost     0 (the new primary had applied all acknowledged writes)");
         output.line(String.format(
                 Locale.ROOT,
-                "  replication ID  %.8s up to offset %,d, now %.8s",
+                "  replication ID  %.8s (until offset %,d) -> %.8s",
                 formerHistory,
                 cutOffsetBytes,
                 history));

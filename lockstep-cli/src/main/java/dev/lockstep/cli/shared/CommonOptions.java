@@ -144,6 +144,15 @@ public final class CommonOptions {
         }
     }
 
+    /** Throws a usage error if one of the options is given. Call it when the requirement is not met. */
+    public void rejectOptionsRequiring(List<String> options, String requirement) {
+        for (String option : options) {
+            if (isGiven(option)) {
+                throw usageError(option + " requires " + requirement);
+            }
+        }
+    }
+
     boolean isService() {
         return service;
     }

@@ -80,7 +80,12 @@ public final class Log {
         encoder.setContext(context);
         encoder.setPattern(pattern);
         encoder.start();
-        ConsoleAppender<ILoggingEvent> stderr = new ConsoleAppender<>();
+        ConsoleAppender<ILoggingEvent> stderr = new ConsoleAppender<>() {
+            @Override
+            protected void subAppend(ILoggingEvent event) {
+                ProgressDisplay.printAbove(() -> super.subAppend(event));
+            }
+        };
         stderr.setContext(context);
         stderr.setName("stderr");
         stderr.setTarget("System.err");

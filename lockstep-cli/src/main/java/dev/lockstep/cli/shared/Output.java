@@ -86,13 +86,12 @@ public final class Output {
     }
 
     public void progress(String line) {
-        err.println(line);
+        ProgressDisplay.printAbove(() -> err.println(line));
     }
 
     /** Replaces the last line of stderr, which must be a terminal. An empty text clears it. */
     public void rewriteProgress(String text) {
-        err.print("\r\033[K" + text);
-        err.flush();
+        ProgressDisplay.rewriteLine(err, text);
     }
 
     /** Prints an event or a warning on stderr, or into the log of a service. */

@@ -31,11 +31,13 @@ public interface Screen extends AutoCloseable {
                         .graphemeCluster(false)
                         .build();
                 if (!terminal.getType().startsWith(Terminal.TYPE_DUMB)) {
-                    return new InPlace(terminal, output.color().isEnabled(true));
+                    InPlace screen = new InPlace(terminal, output.color().isEnabled(true));
+                    ProgressDisplay.setScreen(screen);
+                    return screen;
                 }
                 terminal.close();
             } catch (IOException e) {
-                output.progress("This terminal cannot redraw in place: " + e.getMessage());
+                output.progress("Cannot redraw this terminal in place, so updates are appended: " + e.getMessage());
             }
         }
         return inPlace ? new Blocks(output) : output::lines;
@@ -57,6 +59,7 @@ public interface Screen extends AutoCloseable {
         private final Terminal terminal;
         private final Display display;
         private final boolean coloured;
+        private List<AttributedString> visibleLines = List.of();
 
         InPlace(Terminal terminal, boolean coloured) {
             this.terminal = terminal;
@@ -65,7 +68,7 @@ public interface Screen extends AutoCloseable {
         }
 
         @Override
-        public void show(List<AttributedString> lines) {
+        public synchronized void show(List<AttributedString> lines) {
             Size size = terminal.getSize();
             int columns = size.getColumns() > 2 * WRAP_INDENT ? size.getColumns() : 80;
             int rows = size.getRows() > 1 ? size.getRows() : 24;
@@ -73,7 +76,19 @@ public interface Screen extends AutoCloseable {
             List<AttributedString> painted = lines.stream()
                     .map(line -> coloured ? line : new AttributedString(line.toString()))
                     .toList();
-            display.update(fit(painted, columns - 1, rows - 1), -1);
+            visibleLines = fit(painted, columns - 1, rows - 1);
+            display.update(new ArrayList<>(visibleLines), -1);
+        }
+
+        /** Erases the lines, runs {@code print}, and draws them again below its output. */
+        synchronized void printAbove(Runnable print) {
+            if (visibleLines.isEmpty()) {
+                print.run();
+                return;
+            }
+            display.update(new ArrayList<>(), 0);
+            print.run();
+            display.update(new ArrayList<>(visibleLines), -1);
         }
 
         /** Wraps long lines with an indent. Replaces the lines that exceed the height by their count. */
@@ -99,18 +114,20 @@ public interface Screen extends AutoCloseable {
                 return fitted;
             }
             List<AttributedString> shown = new ArrayList<>(fitted.subList(0, rows - 1));
-            shown.add(new AttributedString("and " + (fitted.size() - rows + 1) + " more lines, in a taller window"));
+            shown.add(new AttributedString("... " + (fitted.size() - rows + 1) + " more lines (enlarge the window)"));
             return shown;
         }
 
         @Override
-        public void close() {
+        public synchronized void close() {
+            ProgressDisplay.setScreen(null);
+            visibleLines = List.of();
             terminal.writer().println();
             terminal.flush();
             try {
                 terminal.close();
             } catch (IOException e) {
-                throw new UncheckedIOException("Cannot give the terminal back", e);
+                throw new UncheckedIOException("Cannot restore the terminal settings", e);
             }
         }
     }

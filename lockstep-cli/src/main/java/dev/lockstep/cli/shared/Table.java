@@ -25,7 +25,8 @@ public final class Table {
 
     public Table row(List<? extends CharSequence> cells) {
         if (cells.size() != titles.size()) {
-            throw new IllegalArgumentException(cells.size() + " cells in a table of " + titles.size() + " columns");
+            throw new IllegalArgumentException(
+                    "Internal error: table row has " + cells.size() + " cells; expected " + titles.size());
         }
         rows.add(cells.stream().map(Table::oneLine).toList());
         return this;

@@ -82,7 +82,7 @@ public final class TimeParser {
         TimeParser parser = new TimeParser(text);
         String normalized = text.toUpperCase(Locale.ROOT)
                 .replaceAll("[\\s\\h]+", " ")
-                .replaceFirst("\\([^()]*\\)$", "") // restore prints the seconds since 1970 there
+                .replaceFirst("\\([^()]*\\)$", "") // restore prints the Unix time there
                 .strip();
         if (normalized.matches("@?\\d{9,10}(\\.\\d{1,9})?")) {
             return Instant.ofEpochMilli(new BigDecimal(normalized.replace("@", ""))

@@ -78,10 +78,12 @@ class BackupCommandIT {
                     .isEqualTo(1);
             Run restored = Run.of("restore", folder, "--to", to, "--existing=wipe", "--expiry=as-then");
             assertThat(target.primary().command("GET", "key")).isEqualTo("value");
-            String printedSeconds = restored.out().replaceFirst("(?s).*Restore point: \\S+ \\((\\S+)\\).*", "$1");
+            assertThat(restored.out()).endsWith("Restore complete.\n");
+            String printedSeconds =
+                    restored.out().replaceFirst("(?s).*Restore point: \\S+ \\(Unix time (\\S+)\\).*", "$1");
             assertThat(Run.of("restore", folder, "--until", printedSeconds, "--into", temp + "/into")
                             .out())
-                    .contains("(" + printedSeconds + ")");
+                    .contains("(Unix time " + printedSeconds + ")");
             Released.holds("restore", Run.of("restore", folder, "--to", to, "--existing=wipe", "--json"));
 
             Run old = Run.of("status", from, "--backup", folder, "--backup-age=1ms", "--fail-on=warn", "--json");

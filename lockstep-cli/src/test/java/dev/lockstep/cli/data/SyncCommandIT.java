@@ -124,7 +124,7 @@ class SyncCommandIT {
                     .isZero();
             Run refused = Run.of((sync + "b").split(" ", -1));
             assertThat(refused.code()).isEqualTo(1);
-            assertThat(refused.err()).contains("copy 'a'", "copy 'b'");
+            assertThat(refused.err()).contains("sync 'a'", "sync 'b'");
             assertThat(Run.of((sync + "b:").split(" ", -1)).code()).isEqualTo(2);
             assertThat(Run.of((sync + "b --map-prefix =b:").split(" ", -1)).code())
                     .isZero();
@@ -201,6 +201,7 @@ class SyncCommandIT {
         Run second = sync("another-spool", "--until-caught-up");
         assertThat(second.code()).as(second.err()).isZero();
         assertThat(second.out()).contains(": live, lag 0 B, ");
+        assertThat(second.err()).contains("Done: the target has caught up with the source.");
         assertCopied("second");
         assertThat(fullCopies()).as("none is needed to go on").isEqualTo(copies);
 
@@ -218,7 +219,7 @@ class SyncCommandIT {
             assertThat(refused.out()).isEmpty();
             assertThat(refused.err())
                     .containsOnlyOnce("warning: A password in a URI")
-                    .contains("\nlockstep: Another process copies to this target: process " + child.pid() + " on ");
+                    .contains("\nlockstep: Another process is copying to this target: process " + child.pid() + " on ");
             assertThat(child.end("TERM")).isZero();
             assertThat(child.err()).isEmpty();
         }
@@ -272,7 +273,7 @@ class SyncCommandIT {
             Run clear = Run.of(words);
             assertThat(clear.code()).as(clear.err()).isZero();
             assertThat(clear.out())
-                    .startsWith("ok       The source is one primary, redis ")
+                    .startsWith("ok       The source has 1 primary running redis ")
                     .contains("\nwarning  The target has 1 key: keys that do not exist in the source will be removed.")
                     .endsWith("No blocking problems found. Nothing was changed.\n");
             Run full = Run.of(with(words, "--existing", "fail", "--json"));
@@ -280,7 +281,7 @@ class SyncCommandIT {
             Released.holds("sync-dry-run", full, "weight");
             JsonNode json = JsonMapper.shared().readTree(full.out());
             assertThat(json.get("ready").asBoolean()).isFalse();
-            assertThat(json.get("findings").toString()).contains("\"FAILS\",\"seen\":\"The target has 1 keys");
+            assertThat(json.get("findings").toString()).contains("\"FAILS\",\"seen\":\"The target has 1 key");
             assertThat(clear.out() + full.out()).doesNotContain("s3cret");
             assertThat(other.primary().command("DBSIZE")).isEqualTo(1L);
             assertThat(temp.resolve("dry")).doesNotExist();

@@ -184,7 +184,7 @@ class SyncServiceIT {
             try (Child child = Child.start(temp, Map.of(), "sync", "--log", "--from", uri, "--to", uri)) {
                 await().atMost(BOUND).until(() -> child.err().contains("Copying from"));
                 assertThat(child.end("TERM")).isZero();
-                assertThat(child.err().lines()).last().asString().contains("Stopped before the copy began");
+                assertThat(child.err().lines()).last().asString().contains("Stopped before copying began");
             }
         }
     }

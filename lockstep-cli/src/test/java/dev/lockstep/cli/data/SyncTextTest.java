@@ -82,13 +82,14 @@ class SyncTextTest {
     void whoLacksTheStreamIsNotInStep() {
         SyncFacts facts = at(1, following(Phase.LIVE, 4096, 4096, 0, "no stream from the source"));
         assertThat(facts.inStep()).isFalse();
-        assertThat(SyncText.line(facts)).isEqualTo("1 s  one: live, lag 0 B, 0.0 s (no stream from the source)");
+        assertThat(SyncText.line(facts))
+                .isEqualTo("1 s  one: live, lag 0 B, 0.0 s (stalled, retrying: no stream from the source)");
     }
 
     @Test
     void aSlowCopySaysWhyButIsNotHinderedForWatch() {
         Lane slow = new Lane("one", Phase.CATCH_UP, 0, -1, 0, 10, 12, 7, 24_000, "too slow", true);
-        assertThat(SyncText.line(at(1, slow))).endsWith("(too slow)");
+        assertThat(SyncText.line(at(1, slow))).endsWith("(warning: too slow)");
         assertThat(pace.state(new SyncProgress(Duration.ofSeconds(2), List.of(slow)), null))
                 .returns(null, CopyState::problem)
                 .returns(24_000L, CopyState::lagMillis);
@@ -99,13 +100,14 @@ class SyncTextTest {
         Lane other = new Lane("two", Phase.CONNECTING, 0, -1, 0, 0, 0, 0, 0, "nothing listens there");
         SyncFacts facts = at(61, following(Phase.LIVE, 10, 12, 300, ""), other);
         assertThat(SyncText.line(facts))
-                .isEqualTo("1:01 min  one: live, lag 2 B, 0.3 s; two: connecting (nothing listens there)");
+                .isEqualTo("1:01 min  one: live, lag 2 B, 0.3 s;"
+                        + " two: connecting (stalled, retrying: nothing listens there)");
         String table = SyncText.lines(facts).stream().map(Object::toString).collect(Collectors.joining("\n"));
         assertThat(table).isEqualTo("""
                 Source: redis://127.0.0.1:1  Target: redis://127.0.0.1:2  Elapsed: 1:01 min
 
                 SHARD  PHASE       KEYS  LAG  LAG TIME  PROBLEM
                 one    live           0  2 B     0.3 s
-                two    connecting     0                 nothing listens there""");
+                two    connecting     0                 stalled, retrying: nothing listens there""");
     }
 }

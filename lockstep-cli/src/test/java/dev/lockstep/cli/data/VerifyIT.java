@@ -92,7 +92,7 @@ class VerifyIT {
         assertThat(run.out())
                 .startsWith("DIFFERENT: 3 keys compared, 3 different\n\n  KEY  DIFFERENCE\n")
                 .contains("  b    missing in the target\n", "  d    only in the target\n")
-                .contains("  c    value: length 1, in the target 2\n");
+                .contains("  c    value: length 1 in the source, 2 in the target\n");
 
         Run some = verify("--exclude", "[bd]", "--match", "*");
         assertThat(some.code()).isEqualTo(3);
@@ -118,7 +118,7 @@ class VerifyIT {
         assertThat(lower.code()).as(lower.err()).isZero();
         assertThat(lower.out())
                 .startsWith(
-                        "EQUAL for member 0/2: 2 keys compared, 0 different\nOnly this member's keys were compared.");
+                        "EQUAL for --member 0/2: 2 keys compared, 0 different\nOnly this part of the keys was");
         Run upper = verify("--member", "1/2", "--json");
         assertThat(upper.code()).isEqualTo(3);
         assertThat(upper.out()).contains("\"keys\":1,", "\"member\":\"1/2\"");
@@ -198,7 +198,9 @@ class VerifyIT {
         assertThat(run.code()).isEqualTo(1);
         assertThat(run.err())
                 .contains(
-                        "lockstep: The target redis://reader:***@", "answers type with NOPERM", "grant the user +type")
+                        "lockstep: Cannot read the target redis://reader:***@",
+                        "rejected type with NOPERM",
+                        "grant the user +type")
                 .doesNotContain("s3cret", "\tat ");
     }
 

@@ -44,7 +44,7 @@ class VerifyTextTest {
                 "user:1",
                 List.of(
                         new Finding(Kind.VALUE, "value: 1 field differs"),
-                        new Finding(Kind.EXPIRY, "expires never, in the target 2100-01-01T00:00:00Z")));
+                        new Finding(Kind.EXPIRY, "expires never in the source, 2100-01-01T00:00:00Z in the target")));
         Difference second = new Difference(3, "", List.of(new Finding(Kind.MISSING, "missing in the target")));
         Difference third = new Difference(0, "hot", List.of(new Finding(Kind.VALUE, "kept changing")));
         assertThat(printed(new VerifyResult(
@@ -60,7 +60,7 @@ class VerifyTextTest {
                         DIFFERENT: 1,000 keys compared, 4 different, 1 inconclusive
 
                           KEY               DATABASE  DIFFERENCE
-                          user:1                      value: 1 field differs; expires never, in the target 2100-01-01T00:00:00Z
+                          user:1                      value: 1 field differs; expires never in the source, 2100-01-01T00:00:00Z in the target
                           (empty key name)         3  missing in the target
                           ... and 2 more; raise --name to list more keys
 
@@ -83,11 +83,12 @@ class VerifyTextTest {
         StringWriter out = new StringWriter();
         PrintWriter writer = new PrintWriter(out, true);
         new CutOverFacts(1, "", "", false, 1_500, 0, different)
-                .print(PlainOutput.to(writer, writer), "sync keeps running");
+                .print(PlainOutput.to(writer, writer), "The sync keeps running");
         assertThat(out.toString())
                 .startsWith("DIFFERENT: ")
                 .contains(
-                        "\nCut-over aborted: the source accepts writes again (paused for 1.5s). The sync state is unchanged");
+                        "\nCut-over aborted: do not switch to the target. The source accepts writes (paused for 1.5s)."
+                                + " The sync keeps running.");
     }
 
     @Test

@@ -82,7 +82,7 @@ class DrillIT {
         assertThat(facts.get("cutOver").get("done").asBoolean()).isTrue();
         assertThat(report)
                 .content()
-                .contains("VALID", "lockstep drill --workload sync", "30 ms from the source", "with CLIENT PAUSE");
+                .contains("VALID", "lockstep drill --workload sync", "30 ms to the source", "with CLIENT PAUSE");
         assertThat(run.err()).contains("Copying ...", "Verifying ...");
     }
 

@@ -57,7 +57,7 @@ class DoctorCommandIT {
     @Test
     void theShortReportFitsAScreenAndTheDetailsComeOnRequest() {
         LocalRedis plan =
-                LocalRedis.standalone().replicas(1).config("appendonly", "no").config("save", "");
+                LocalRedis.standalone().replicas(1).config("appendonly", "no").config("save", "\"\"");
         try (LocalDeployment pair = plan.start()) {
             String report = Run.of("doctor", "--format", "short", pair.uri()).out();
             assertThat(report)

@@ -146,7 +146,7 @@ class PastedReportsIT {
         assertThat(paste(shell, all)).isEqualTo(words);
     }
 
-    /** A script ends at its first syntax error, so these shells are interactive. */
+    /** A script ends at its first syntax error, so each line gets a subshell. */
     @ParameterizedTest
     @MethodSource("shells")
     void noLineOfTheShortReportRuns(List<String> shell) throws Exception {
@@ -156,14 +156,9 @@ class PastedReportsIT {
             summary.add(new Report(reported, 1, List.of(finding(reported)), unchecked));
             summary.addExplanation("code", reported, List.of(finding(reported)));
         }
-        String all = summary.lines().stream().map(Object::toString).collect(Collectors.joining("\n"));
-        List<String> interactive = shell.contains("-i")
-                ? shell
-                : Stream.of(List.of("setsid", "-w"), shell, List.of("-i"))
-                        .flatMap(List::stream)
-                        .toList();
+        String all = summary.lines().stream().map(line -> "(eval " + RedisCli.quoted(line.toString()) + ")").collect(Collectors.joining("\n"));
 
-        assertThat(paste(interactive, all + "\nlockstep end")).containsExactly("end");
+        assertThat(paste(shell, all + "\nlockstep end")).containsExactly("end");
     }
 
     @ParameterizedTest

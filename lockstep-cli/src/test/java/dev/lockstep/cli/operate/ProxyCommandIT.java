@@ -46,7 +46,7 @@ class ProxyCommandIT {
                     Released.hasMeters("proxy-meters", metrics);
 
                     Child.signal("TERM", proxy.pid());
-                    printed(proxy, "Open connections: ");
+                    printed(proxy, "draining open connections: ");
                     redis.primary().command("RPUSH", "jobs", "last");
                     client.getOutputStream().write("QUIT\r\n".getBytes(StandardCharsets.UTF_8));
 
@@ -70,7 +70,7 @@ class ProxyCommandIT {
                         "--ipv4-only",
                         "--log")) {
             await().atMost(Duration.ofMinutes(1))
-                    .untilAsserted(() -> assertThat(proxy.err()).contains("INFO  The proxy listens on 127.0.0.1:"));
+                    .untilAsserted(() -> assertThat(proxy.err()).contains("INFO  Proxy listening on 127.0.0.1:"));
         }
     }
 

@@ -47,7 +47,7 @@ class SwitchoverIT {
                     .doesNotContain("s3cret", "note");
             assertThat(text.err())
                     .contains("Checking mymaster", "Writes are paused", at(second) + " is the primary")
-                    .containsSubsequence("Warning: user leftover could not authenticate", "Writes are paused")
+                    .containsSubsequence("Warning: user leftover would be unable to authenticate", "Writes are paused")
                     .doesNotContain("s3cret");
 
             second.command("ACL", "SETUSER", "default", ">only-here");
@@ -58,7 +58,7 @@ class SwitchoverIT {
 
             Run json = Run.of("switchover", "--json", "--accept-differences", "--to", at(first), redis.uri());
             assertThat(json.code()).as(json.err()).isZero();
-            assertThat(json.err()).contains("Warning: user default could not authenticate to " + at(first));
+            assertThat(json.err()).contains("Warning: user default would be unable to authenticate to " + at(first));
             assertThat(json.out().lines()).hasSize(1);
             Released.holds("switchover", json);
             JsonNode done = JsonMapper.shared().readTree(json.out());
@@ -85,7 +85,7 @@ class SwitchoverIT {
             assertThat(refused.out()).isEmpty();
             assertThat(refused.err())
                     .contains("lockstep: The switchover was refused: " + at(first)
-                            + " is the primary of mymaster already")
+                            + " is already the primary of mymaster")
                     .doesNotContain("s3cret", "\tat ");
         }
     }

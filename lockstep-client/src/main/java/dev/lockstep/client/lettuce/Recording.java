@@ -110,7 +110,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         String why = cause instanceof UnsupportedOperationException
                 ? "its CommandOutput does not support this reply type. Use a matching output, such as"
                         + " IntegerOutput for an integer reply"
-                : "its codec cannot decode it";
+                : "the codec cannot decode it";
         return new DecoderException("The reply to " + command + " arrived, but " + why, cause);
     }
 

@@ -64,8 +64,9 @@ final class CacheExtender {
         if (!accessor.defaults().usePrefix()
                 || !accessor.configurations().values().stream().allMatch(RedisCacheConfiguration::usePrefix)) {
             log.warn(
-                    "The cache manager {} has caches without a key prefix. Clearing one, as allEntries = true does, deletes all keys of the"
-                            + " Redis database, such as sessions. Remove spring.cache.redis.use-key-prefix=false, or disableKeyPrefix()",
+                    "The cache manager {} has caches without a key prefix. Clearing such a cache (for example with"
+                            + " allEntries = true) deletes all keys in the Redis database, including sessions. Remove"
+                            + " spring.cache.redis.use-key-prefix=false or the call to disableKeyPrefix()",
                     managerName);
         }
     }
@@ -104,7 +105,8 @@ final class CacheExtender {
                     name,
                     e.getMessage()
                             + (needsSynchronousWrites
-                                    ? ". With replica reads, its writer then needs immediateWrites()"
+                                    ? ". Since reads go to replicas, also configure its RedisCacheWriter with"
+                                            + " immediateWrites()"
                                     : ""));
             return cache;
         }
@@ -129,7 +131,8 @@ final class CacheExtender {
                     features.addCaveat(
                             CacheNames.property(group, pattern),
                             name,
-                            "is not matched. To include it, use " + CacheNames.property(group, intended));
+                            "is not matched by this property. To include it, use "
+                                    + CacheNames.property(group, intended));
                 }
             }
         }
@@ -157,8 +160,8 @@ final class CacheExtender {
                 if (!method.isSynthetic() && !Modifier.isStatic(method.getModifiers())) {
                     throw new IllegalStateException(
                             "its class " + type.getName() + " declares its own methods, such as " + method.getName()
-                                    + ", which would no longer run. Expected Spring's RedisCache; move that code into a decorator"
-                                    + " or a writer");
+                                    + ", which Lockstep would bypass. Use Spring's RedisCache, and move that code into"
+                                    + " a decorator or a RedisCacheWriter");
                 }
             }
         }
@@ -184,7 +187,7 @@ final class CacheExtender {
             features.addLimitation(
                     property,
                     cache.getName(),
-                    "it has time-to-idle, and Redis would not see the reads served from the near cache");
+                    "time-to-idle is enabled, and near cache hits would not reset the TTL in Redis");
         } else if (nearPattern != null) {
             nearCache = features.nearCache(managerName, cacheContext.factory(), nearPattern);
         }
@@ -200,7 +203,8 @@ final class CacheExtender {
                 () -> features.addLimitation(
                         property,
                         cache.getName(),
-                        "its writer does more than GET the key that it is given. Set prefixes and expiries in the RedisCacheConfiguration"));
+                        "its custom RedisCacheWriter does more than a plain GET on reads. Set key prefixes and TTLs in"
+                                + " the RedisCacheConfiguration instead"));
     }
 
     private RedisCache createDatabaseCache(
@@ -208,14 +212,14 @@ final class CacheExtender {
         CacheDefinition definition = define(cache, nearPattern, isTransactionAware);
         if (definition.probe() != null && definition.probe().transformsValues()) {
             throw new IllegalStateException(
-                    "its writer does not return the result of a GET unchanged, and a database cache stores"
-                            + " values without the writer. Encode values in the cache's serializer instead");
+                    "its custom RedisCacheWriter transforms values, and a database cache would bypass that writer."
+                            + " Encode values in the cache's serializer instead");
         }
         if (nearPattern != null && !nearPattern.equals(features.nearNames.matchPattern(pattern, !isAutoConfigured))) {
             features.addLimitation(
                     propertyOf(null, nearPattern),
                     cache.getName(),
-                    "the caches of " + propertyOf(pattern, null)
+                    "all caches matched by " + propertyOf(pattern, null)
                             + " share one near cache. Use the same name or pattern in both properties");
         }
         return new RedisCacheAdapter(cache, features.databaseCache(pattern, definition));

@@ -90,9 +90,9 @@ final class CacheFeatures implements AutoCloseable {
             String type = parts.factory().getClass().getSimpleName();
             throw new IllegalStateException("its " + type + " does not use Lockstep. "
                     + (type.startsWith("Redisson")
-                            ? "It needs lockstep.replace-redisson-factory=true. If that is already set, see 'Lockstep"
+                            ? "Set lockstep.replace-redisson-factory=true. If that is already set, see 'Lockstep"
                                     + " configuration' in the startup log"
-                            : "Give it a LettuceConnectionFactory that is a bean"));
+                            : "Use a LettuceConnectionFactory that is declared as a Spring bean"));
         }
         FactoryState state = stateByFactory.computeIfAbsent(
                 factory,

@@ -115,7 +115,7 @@ final class CacheManagerPostProcessor
                 }
             } catch (IllegalStateException e) {
                 log.warn(
-                        "Caches keep Spring Boot's default behavior and fail while Redis is unavailable: {}",
+                        "Cache calls will fail during a Redis outage, as they do without Lockstep. {}",
                         addExtensionFailure(name, e));
                 return bean;
             }
@@ -251,15 +251,16 @@ final class CacheManagerPostProcessor
         }
         if (managers.values().stream()
                 .anyMatch(manager -> !managersWithin(manager).isEmpty())) {
-            return "the application has its own cache manager or writer. Set " + CacheFeatures.ALL_MANAGERS + "=true";
+            return "the application defines its own CacheManager or RedisCacheWriter. Set " + CacheFeatures.ALL_MANAGERS
+                    + "=true";
         }
         Map.Entry<String, CacheManager> first = managers.entrySet().iterator().next();
         Class<?> type = first.getValue().getClass();
-        return "the bean " + first.getKey() + " is a "
+        return "the cache manager bean " + first.getKey() + " is a "
                 + (type.isAnonymousClass() ? type.getSuperclass() : type).getSimpleName()
                 + (AutoConfiguredBeans.contains(beans, first.getKey())
-                        ? ". Set spring.cache.type=redis"
-                        : ". Expected a RedisCacheManager: remove the bean, and set spring.cache.type=redis");
+                        ? ", not a RedisCacheManager. Set spring.cache.type=redis"
+                        : ", not a RedisCacheManager. Remove the bean, and set spring.cache.type=redis");
     }
 
     /**

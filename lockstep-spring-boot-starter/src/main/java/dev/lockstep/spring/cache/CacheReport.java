@@ -59,7 +59,10 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         if ((properties.caching().allManagers() || managers.anyNeedsSynchronousWrites())
                 && properties.caching().onFailure() == LockstepCacheProperties.OnFailure.LOAD
                 && managers.inactiveReason() == null) {
-            caches.merge("*", "falls back to the loader while Redis is down", (near, outage) -> near + ", " + outage);
+            caches.merge(
+                    "*",
+                    "calls the cached method directly while Redis is down",
+                    (near, outage) -> near + ", " + outage);
         }
         Map<String, Set<String>> caveats = new TreeMap<>();
         addCaveats(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, caveats);
@@ -88,7 +91,8 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                     && managers.operations().keySet().stream()
                             .anyMatch(name -> pattern.equals(names.match(name, /* ignoreOptions= */ true)))
                     && managers.extenderOf(pattern).hasComputedNames) {
-                caveat = "if the manager adds a tenant to this name, use a pattern such as " + pattern + ":*";
+                caveat = "if the cache manager appends a tenant to this cache name, use a pattern such as " + pattern
+                        + ":*";
             }
             if (caveat != null) {
                 caveats.computeIfAbsent(pattern, key -> new LinkedHashSet<>()).add(caveat);

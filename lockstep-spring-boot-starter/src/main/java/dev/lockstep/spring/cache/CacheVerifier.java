@@ -122,13 +122,14 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
                         .addCaveat(
                                 property,
                                 name,
-                                "gets evictions only after the commit, through a TransactionAwareCacheDecorator. Use the manager's setTransactionAware instead");
+                                "is wrapped in a TransactionAwareCacheDecorator, which delays evictions until after"
+                                        + " the commit. Call setTransactionAware on the cache manager instead");
             } else if (layer instanceof AbstractValueAdaptingCache && !(layer instanceof RedisCache)) {
                 managers.features()
                         .addCaveat(
                                 property,
                                 name,
-                                "is behind a " + layer.getClass().getName() + ", which may return stale values");
+                                "is wrapped in a " + layer.getClass().getName() + ", which may return stale values");
             }
         }
     }
@@ -154,7 +155,7 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         Cache redisLayer =
                 layers.stream().filter(RedisCache.class::isInstance).findFirst().orElse(layers.get(0));
         if (names.match(redisLayer.getName(), /* ignoreOptions= */ true) == null) {
-            return "its cache manager calls it " + redisLayer.getName()
+            return "the cache manager renames this cache to " + redisLayer.getName()
                     + ". Use that name, or a pattern that covers it";
         }
 
@@ -167,8 +168,8 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         }
         return redisLayer instanceof RedisCache && !managers.extensionFailures().isEmpty()
                 ? String.join("; ", managers.extensionFailures())
-                : "its annotation gets a " + redisLayer.getClass().getName() + " from a "
-                        + reference.manager().getClass().getName()
+                : "the cache manager " + reference.manager().getClass().getName() + " returns a "
+                        + redisLayer.getClass().getName()
                         + ". Expected a cache that comes from RedisCacheManager.getCache";
     }
 }

@@ -293,7 +293,8 @@ final class OutageTracker implements AutoCloseable {
             } catch (RuntimeException e) {
                 throwUnlessTolerated(e);
                 log.warn(
-                        "The cache {} bypasses Redis until it can be cleared; values are loaded from their source. {}",
+                        "Cannot clear the cache {} yet; bypassing Redis and loading values from their source until it"
+                                + " is cleared. Cause: {}",
                         scope.cache().getName(),
                         reasonOf(e));
             }
@@ -324,7 +325,7 @@ final class OutageTracker implements AutoCloseable {
         if (!outage.transition(OutageState::afterNoAnswer).wasUnreachable()) {
             outageStarts.incrementAndGet();
             log.warn(
-                    "Caches bypass {} until it is reachable again; values are loaded from their source{}. {}",
+                    "Caches bypass {} until it is reachable again; values are loaded from their source{}. Cause: {}",
                     describe(shardOf(key)),
                     factory.readsFromReplicas() ? " unless a replica has them" : "",
                     reason);
@@ -346,7 +347,7 @@ final class OutageTracker implements AutoCloseable {
         }
         if (lacksPrimary(outage.probeKey())) { // a replica would answer the probe, and so end the outage
             if (readTimeout != null && outage.age().compareTo(readTimeout) >= 0) {
-                onUnreachable(outage.probeKey(), "It has had no primary for " + readTimeout.toMillis() + " ms");
+                onUnreachable(outage.probeKey(), "No primary for " + readTimeout.toMillis() + " ms");
             }
             scheduleRepair(shard, outage);
             return;
@@ -360,7 +361,7 @@ final class OutageTracker implements AutoCloseable {
                 return;
             }
             log.warn(
-                    "Lockstep cannot remove the entries that changed while Redis was unavailable, so reads may"
+                    "Cannot evict the cache entries that changed while Redis was unavailable, so reads may"
                             + " return stale values",
                     e);
             outage.end();
@@ -389,7 +390,10 @@ final class OutageTracker implements AutoCloseable {
         for (Throwable cause : Causes.of(failure)) {
             if (readTimeout != null && cause instanceof NotDurableException) {
                 if (!unconfirmedLogged.getAndSet(true)) {
-                    log.warn("Cache writes are not being confirmed by the replicas. {}", cause.getMessage());
+                    log.warn(
+                            "Cache writes are not being confirmed by the replicas; continuing without confirmation."
+                                    + " Cause: {}",
+                            cause.getMessage());
                 }
                 return true;
             }
@@ -446,9 +450,9 @@ final class OutageTracker implements AutoCloseable {
         List<String> unclearedCaches = pendingClears.cacheNames();
         if (!unclearedCaches.isEmpty()) {
             log.warn(
-                    "The application is shutting down before the caches {} could be cleared. Clear them when"
+                    "The application is shutting down before these caches could be cleared: {}. Clear them when"
                             + " Redis is available again",
-                    unclearedCaches);
+                    String.join(", ", unclearedCaches));
         }
     }
 }

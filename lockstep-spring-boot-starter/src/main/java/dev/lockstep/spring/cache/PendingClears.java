@@ -51,8 +51,9 @@ final class PendingClears implements AutoCloseable {
 
     static RuntimeException capacityExceeded(CacheScope scope) {
         return new RedisConnectionFailureException(
-                "The cache " + scope.cache().getName() + " cannot defer this change: " + MAX_SCOPES
-                        + " key prefixes are already waiting to be cleared. Retry when Redis is available again");
+                "Cannot update the cache " + scope.cache().getName() + " while Redis is unavailable: the"
+                        + " limit of " + MAX_SCOPES
+                        + " deferred cache clears has been reached. Retry when Redis is available again");
     }
 
     synchronized void add(CacheScope scope) {
@@ -83,7 +84,7 @@ final class PendingClears implements AutoCloseable {
             requestCounts.remove(scope.cache());
             warned.remove(scope.cache());
             log.info(
-                    "Caches are using Redis again for {}, which has been cleared",
+                    "Caches are using Redis again: the deferred clear of the cache {} has completed",
                     scope.cache().getName());
         } else {
             Map.Entry<CacheScope, Long> next = pending.entrySet().iterator().next();

@@ -59,20 +59,21 @@ record WriterParts(
     }
 
     private static WriterParts ofCustom(RedisCacheWriter writer) {
-        String subject = "its writer " + writer.getClass().getName();
+        String subject = "its RedisCacheWriter " + writer.getClass().getName();
         // Search the writer's fields for connection factories, following nested writers and templates.
         List<RedisConnectionFactory> factories =
                 Delegates.find(writer, RedisConnectionFactory.class, RedisCacheWriter.class, RedisAccessor.class);
         if (factories.size() != 1) {
             throw new IllegalStateException(
-                    subject + " has " + factories.size() + " connection factories in its fields. Expected one");
+                    subject + " has " + factories.size() + " connection factories in its fields. Expected exactly one");
         }
         for (Object template : Delegates.find(writer, RedisTemplate.class, RedisCacheWriter.class)) {
             // Lockstep inspects a custom writer by running it on a stub connection. Such a template would bind the
             // stub to the caller's transaction.
             if (Boolean.TRUE.equals(PrivateField.TEMPLATE_TRANSACTION_SUPPORT.get(template))) {
                 throw new IllegalStateException(
-                        subject + " uses a RedisTemplate with transaction support. Expected one without");
+                        subject + " uses a RedisTemplate with transaction support enabled, which Lockstep does not"
+                                + " support");
             }
         }
         return new WriterParts(factories.get(0), CacheStatisticsCollector.none(), writer, ClearStrategy.CUSTOM);

@@ -54,16 +54,16 @@ public final class ForeignVariableBindHandler extends AbstractBindHandler {
             if (REST_OF_NAME.matcher(value.toString()).matches()) {
                 // Without the cause, since Spring Boot would report only that.
                 throw new IllegalArgumentException(
-                        "This property name is cut off at a colon. In a properties file, put the cache's name in"
-                                + " brackets and write \\: there, as in [role\\:*]");
+                        "The property name was cut off at a colon. In a properties file, put the cache name in"
+                                + " brackets and escape the colon, as in [role\\:*]");
             }
             return super.onFailure(name, target, context, error);
         }
         if (!ROOT.equals(name)) {
             if (WARNED.add(name)) {
                 log.warn(
-                        "Lockstep ignores the environment variable for {}, which is a group of settings. If the"
-                                + " variable is meant for Lockstep, add the name of one setting to it",
+                        "Ignoring the environment variable for {}: that is a property prefix, not a property. If the"
+                                + " variable is meant for Lockstep, use the full property name",
                         name);
             }
             return null;

@@ -67,7 +67,7 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
         private static final long serialVersionUID = 1;
 
         Abort() {
-            super("End of Lockstep's probe of a cache writer", null, false, false);
+            super("Thrown by Lockstep to end its inspection of a RedisCacheWriter; not an error", null, false, false);
         }
     }
 

@@ -67,8 +67,8 @@ class IneffectiveSettingsIT {
                 .run(application -> assertThat(output)
                         .contains(
                                 WARNING,
-                                "the bean mine is a ConcurrentMapCacheManager",
-                                "Expected a RedisCacheManager"));
+                                "the cache manager bean mine is a ConcurrentMapCacheManager",
+                                "not a RedisCacheManager. Remove the bean"));
     }
 
     @Test

@@ -191,8 +191,7 @@ class AutoFollowIT {
             TestDatabase.runAt(database, "update product set price = 11 where id = 1");
 
             await().atMost(PATIENCE).until(() -> prices.later(1).join() == 11);
-            assertThat(health(shop).get("cache prices in Prices.later(int)"))
-                    .contains("within the staleness bound", "another thread");
+            assertThat(health(shop).get("cache prices in Prices.later(int)")).contains("a short TTL", "another thread");
         }
     }
 
@@ -280,11 +279,11 @@ class AutoFollowIT {
             TestDatabase.runAt(database, "alter publication lockstep drop table currency");
             start("lockstep.follow.tables=*").close();
             assertThat(String.join("\n", log.lines()))
-                    .contains("follow=auto cannot follow all of", "add table only public.currency;");
+                    .contains("follow=auto cannot track some tables in", "add table only public.currency;");
 
             TestDatabase.runAt(database, "alter publication lockstep drop table product");
             start().close();
-            assertThat(String.join("\n", log.lines())).contains("follow=auto follows no table");
+            assertThat(String.join("\n", log.lines())).contains("follow=auto has no tables to track");
         }
     }
 
@@ -307,7 +306,8 @@ class AutoFollowIT {
         try (ConfigurableApplicationContext shop = start(Codes.class, all);
                 LogLines log = new LogLines("dev.lockstep.spring")) {
             shop.getBean(Codes.class).issue("ann");
-            assertThat(String.join("\n", log.lines())).contains("A @CachePut on the cache codes", remedy);
+            assertThat(String.join("\n", log.lines()))
+                    .contains("A @CachePut value was not stored in the cache codes", remedy);
         }
         try (ConfigurableApplicationContext shop = start(Codes.class, all, remedy)) {
             shop.getBean(Codes.class).issue("ann");

@@ -262,10 +262,7 @@ class AutoFollowJpaIT {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "ENABLE_SELECTIVE, .*within the staleness bound.*sharedCache.mode=NONE.*",
-        "NONE, follows product\\(id=#0\\)"
-    })
+    @CsvSource({"ENABLE_SELECTIVE, .*a short TTL.*sharedCache.mode=NONE.*", "NONE, follows product\\(id=#0\\)"})
     void theSharedCacheOfAnotherProviderLimitsValuesToTheBound(String mode, String plan) {
         try (AutoShop other = new AutoShop(OtherProvider.class, "mode=" + mode)) {
             other.fill("byId", id, other.context.getBean(Reads.class)::byId);

@@ -67,12 +67,12 @@ class FollowedCacheIT {
             assertThat(prices.of(2)).isEqualTo(21);
 
             TestDatabase.runAt(database, "insert into currency values (1)");
-            await().atMost(PATIENCE).until(() -> indicator.health().toString().contains("last cleared by table"));
+            await().atMost(PATIENCE).until(() -> indicator.health().toString().contains("last cache clear: table"));
             Health health = indicator.health();
             assertThat(health.getStatus()).isEqualTo(Status.UP);
             assertThat(health.getDetails().get("cache prices"))
                     .asString()
-                    .contains("bound 600000 ms", "this process reads the change log")
+                    .contains("max staleness 600000 ms", "this process reads the change log")
                     .doesNotContain("annotation");
             Released.hasMeters("follow-meters", shop);
         }

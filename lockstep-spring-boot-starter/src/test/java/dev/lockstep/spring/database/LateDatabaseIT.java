@@ -53,7 +53,7 @@ class LateDatabaseIT {
                             assertThat(prices.of(id)).isEqualTo(10 * id);
                             assertThat(prices.ofOnce(id)).isEqualTo(10 * id);
                             assertThatThrownBy(() -> prices.changeWithoutTransaction(id, 1))
-                                    .hasMessageContaining("not open yet");
+                                    .hasMessageContaining("not initialized yet");
                             meet.run();
                         })));
             }

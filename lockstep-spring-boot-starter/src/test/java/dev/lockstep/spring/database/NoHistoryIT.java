@@ -46,11 +46,10 @@ class NoHistoryIT {
 
             // On a busy machine the first connection may take longer than a start waits for it.
             await().atMost(SOON)
-                    .untilAsserted(
-                            () -> assertThatThrownBy(() -> start(endpoint, database, "never-older")
-                                            .close())
-                                    .hasStackTraceContaining(
-                                            "lockstep.cache.prices.database=never-older: A never-older cache cannot use this Redis"));
+                    .untilAsserted(() -> assertThatThrownBy(() ->
+                                    start(endpoint, database, "never-older").close())
+                            .hasStackTraceContaining(
+                                    "lockstep.cache.prices.database=never-older: Cannot create a never-older cache"));
         }
     }
 

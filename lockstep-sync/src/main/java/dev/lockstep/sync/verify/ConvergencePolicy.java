@@ -75,26 +75,28 @@ final class ConvergencePolicy {
      * @param overflowed whether more keys were waiting than fit into memory
      */
     String failureMessage(ComparisonRound last, Duration took, boolean overflowed) {
-        String summary = "Keys change faster than they can be compared: the last round of "
+        String summary = "Keys change faster than they can be compared, so the cut-over was cancelled."
+                + " The last round of "
                 + CountText.of(last.keyCount(), "key") + " took " + took.toMillis() + " ms"
                 + (overflowed ? ", and the queue of changed keys did not fit into memory" : "")
                 + "; expected at most " + maxRound.toMillis() + " ms. ";
         String advice;
         if (overflowed) {
-            advice = "Give Java a larger heap (-Xmx), try again when the application changes fewer keys";
+            advice = "Increase the Java heap (-Xmx), try again when the application changes fewer keys";
         } else if (last.isMostlyLargeKeys()) {
-            advice = "Stop the writes to these keys during the cut-over, make them smaller";
+            advice = "Stop the writes to these keys during the cut-over, split them into smaller keys";
         } else {
             advice = "Try again when the application changes fewer keys";
         }
-        return summary + describeLargeKeys(last) + "No write was paused, and the copy is unchanged. " + advice
+        return summary + describeLargeKeys(last) + "Writes were not paused, and the copy is unchanged. " + advice
                 + ", or add --compare-paused to compare everything while writes are paused";
     }
 
     /** The warning that replaces {@link #failureMessage} if the user stops the writes manually. */
     static String warning(ComparisonRound last, Duration took) {
         return "Comparing the last " + CountText.of(last.keyCount(), "changed key") + " took " + took.toMillis()
-                + " ms. " + describeLargeKeys(last) + "Expect to wait about as long after the writes have stopped.";
+                + " ms. " + describeLargeKeys(last)
+                + "The final comparison, after you stop the writers, will take about as long.";
     }
 
     private static String describeLargeKeys(ComparisonRound round) {

@@ -47,10 +47,12 @@ final class DifferenceExplainer {
                 case MISSING -> findings.add(new Finding(kind, "missing in the target"));
                 case EXTRA -> findings.add(new Finding(kind, "only in the target"));
                 case TYPE ->
-                    findings.add(new Finding(kind, "type " + source.type() + ", in the target " + target.type()));
+                    findings.add(new Finding(
+                            kind, "type " + source.type() + " in the source, " + target.type() + " in the target"));
                 case EXPIRY ->
-                    findings.add(
-                            new Finding(kind, "expires " + source.expiry() + ", in the target " + target.expiry()));
+                    findings.add(new Finding(
+                            kind,
+                            "expires " + source.expiry() + " in the source, " + target.expiry() + " in the target"));
                 default -> contentDiffers = true;
             }
         }
@@ -107,7 +109,7 @@ final class DifferenceExplainer {
         boolean isTruncated = samples.source().isFull() || samples.target().isFull();
         return switch (part) {
             case VALUE -> "value: " + describeValue(type, lengths, comparison, isTruncated);
-            case FIELD_EXPIRY -> "expiry of fields: " + describeCounts("field", comparison, isTruncated);
+            case FIELD_EXPIRY -> "field TTLs: " + describeCounts("field", comparison, isTruncated);
             case STREAM -> "stream: " + describeStreamHeader(samples, hashKey);
             case GROUP -> "groups: " + describeCounts("group", comparison, isTruncated);
             case READ_COUNT, COUNTED -> "entries read: " + describeCounts("group", comparison, isTruncated);
@@ -120,7 +122,7 @@ final class DifferenceExplainer {
             String type, Both<Long> lengths, ElementSample.Comparison comparison, boolean isTruncated) {
         String length = lengths.source().equals(lengths.target())
                 ? "length " + lengths.source()
-                : "length " + lengths.source() + ", in the target " + lengths.target();
+                : "length " + lengths.source() + " in the source, " + lengths.target() + " in the target";
         return switch (type) {
             case "string" -> length + (lengths.source().equals(lengths.target()) ? ", different content" : "");
             case "list" ->

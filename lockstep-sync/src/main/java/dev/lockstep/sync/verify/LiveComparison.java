@@ -122,7 +122,8 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
 
     @Override
     public void onAllKeysChanged() {
-        dirtyKeys.markTrackingLost("the source flushed or swapped a database, or ran a command with unknown keys");
+        dirtyKeys.markTrackingLost(
+                "the source flushed or swapped a database, or ran a command whose keys cannot" + " be determined");
     }
 
     @Override
@@ -278,7 +279,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         String lostReason =
                 dirtyKeys.hasOverflowed() ? "more keys changed than fit into memory" : dirtyKeys.trackingLostReason();
         if (lostReason != null) {
-            throw new SyncException("The comparison lost track of which keys have changed: " + lostReason
+            throw new SyncException("The cut-over failed, because key changes could not be tracked: " + lostReason
                     + ". The source accepts writes again, and the copy is unchanged; start the cut-over again");
         }
         lastResult = run.result(BackgroundTasks.join(functions));

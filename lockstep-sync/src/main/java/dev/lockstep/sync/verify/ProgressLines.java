@@ -52,7 +52,7 @@ final class ProgressLines implements VerifyListener {
 
     void onLateExpiries(int keys) {
         if (keys > 0) {
-            printIfDue("Recopying the keys that expire slightly later in the target: " + formatCount(keys) + " left");
+            printIfDue("Recopying keys to correct their TTLs on the target: " + formatCount(keys) + " left");
         }
     }
 

@@ -33,7 +33,7 @@ final class Retries {
     void backOffOrThrow(String failure) throws InterruptedException {
         if (side.nanoClock().getAsLong() - lastSuccessNanos
                 > side.retryTimeout().toNanos()) {
-            throw new SyncException("The " + side + " cannot be read: " + failure + ". Gave up after "
+            throw new SyncException("Cannot read the " + side + ": " + failure + ". Gave up after "
                     + side.retryTimeout().toSeconds() + " s; run this command again when its servers are reachable");
         }
         if (++failures % ATTEMPTS_PER_PAUSE == 0) {

@@ -62,8 +62,8 @@ final class ShardScan {
                 }
                 String advice = advice(refusal);
                 if (advice != null) {
-                    throw new SyncException("The " + side + " cannot be read: " + node.address()
-                            + " rejected SCAN with " + refusal + "; " + advice);
+                    throw new SyncException("Cannot read the " + side + ": " + node.address() + " rejected SCAN with "
+                            + refusal + "; " + advice);
                 }
                 retries.backOffOrThrow(node.address() + " rejected SCAN with " + refusal);
             } catch (RedisException e) {

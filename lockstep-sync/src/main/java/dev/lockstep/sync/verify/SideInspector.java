@@ -178,7 +178,7 @@ final class SideInspector {
                 for (PendingQuery query : queries) {
                     query.sent().await();
                     if (query.command().refusal() != null) {
-                        throw new SyncException("The " + side + " cannot be read: "
+                        throw new SyncException("Cannot read the " + side + ": "
                                 + query.node().address() + " rejected " + String.join(" ", args) + " with "
                                 + query.command().refusal());
                     }

@@ -79,7 +79,7 @@ public final class Verify {
             throw new IllegalArgumentException("Database numbers must not be negative, but got " + numbers);
         }
         if (!numbers.isEmpty() && (source.database() != 0 || target.database() != 0)) {
-            throw new IllegalArgumentException("Databases are specified both explicitly and in the URIs ("
+            throw new IllegalArgumentException("Databases are specified both with --databases and in the URIs ("
                     + source.database() + " and " + target.database() + "); specify them in only one place");
         }
         databases = Set.copyOf(numbers);
@@ -193,7 +193,8 @@ public final class Verify {
     public Verify patience(Duration patience) {
         if (patience.isNegative() || patience.isZero()) {
             throw new IllegalArgumentException(
-                    "The patience (how long a key may keep changing) must be positive, but was " + patience);
+                    "The patience (how long to wait for a differing key to become equal) must be"
+                            + " positive, but was " + patience.toMillis() + " ms");
         }
         this.patience = patience;
         return this;
@@ -230,12 +231,11 @@ public final class Verify {
     public Proof liveProof(Consumer<VerifyResult> results) {
         if (SlotRange.toSet(slots).cardinality() < KeySlot.COUNT) {
             throw new IllegalArgumentException(
-                    "A cut-over must verify all slots; do not restrict the comparison to one member or a"
-                            + " range of slots");
+                    "A cut-over must verify all slots; do not restrict the comparison with --member or a slot range");
         }
         if (!settings().databasesOfUris().isEmpty()) {
-            throw new IllegalArgumentException("A copy does not allow a database number in the URIs (got "
-                    + source.database() + " and " + target.database() + "); remove it");
+            throw new IllegalArgumentException("Sync does not support database numbers in URIs (source: "
+                    + source.database() + ", target: " + target.database() + "); use --databases instead");
         }
         return new LiveProof(settings(), results);
     }

@@ -53,7 +53,7 @@ class ConvergencePolicyTest {
         add(round, "ranking", "zset", 2_000_000, 200 << 20);
         assertThat(new ConvergencePolicy().failureMessage(round, Duration.ofSeconds(5), false))
                 .contains(
-                        "the last round of 2 keys took 5000 ms; expected at most 2000 ms",
+                        "The last round of 2 keys took 5000 ms; expected at most 2000 ms",
                         "key 'ranking' (database 0), a sorted set of 2,000,000 elements.",
                         "Stop the writes to these keys")
                 .doesNotContain("session", "fewer keys");

@@ -136,10 +136,15 @@ class VerifyIT {
         static final List<Change> ALL = List.of(
                 of("string:text", Kind.MISSING, "missing in the target", "DEL string:text"),
                 of("extra", Kind.EXTRA, "only in the target", "SET extra 1"),
-                of("set:texts", Kind.TYPE, "type set, in the target list", "DEL set:texts", "RPUSH set:texts a b c"),
+                of(
+                        "set:texts",
+                        Kind.TYPE,
+                        "type set in the source, list in the target",
+                        "DEL set:texts",
+                        "RPUSH set:texts a b c"),
                 of("string:text", Kind.VALUE, "value: length 5, different content", "SETRANGE string:text 4 O"),
-                of("string:text", Kind.VALUE, "value: length 5, in the target 6", "APPEND string:text !"),
-                of("empty", Kind.VALUE, "value: length 0, in the target 1", "APPEND empty !"),
+                of("string:text", Kind.VALUE, "value: length 5 in the source, 6 in the target", "APPEND string:text !"),
+                of("empty", Kind.VALUE, "value: length 0 in the source, 1 in the target", "APPEND empty !"),
                 of(
                         "string:large",
                         Kind.VALUE,
@@ -150,12 +155,12 @@ class VerifyIT {
                         Kind.VALUE,
                         "value: length 40003, different content",
                         "SETRANGE string:zeros 20000 x"),
-                of("hll", Kind.VALUE, "value: length 36, in the target 38", "PFADD hll another"),
+                of("hll", Kind.VALUE, "value: length 36 in the source, 38 in the target", "PFADD hll another"),
                 of("list:small", Kind.VALUE, "value: length 6, first difference at element 3", "LSET list:small 3 x"),
                 of(
                         "list:small",
                         Kind.VALUE,
-                        "value: length 6, in the target 7, first difference at element 0",
+                        "value: length 6 in the source, 7 in the target, first difference at element 0",
                         "LPUSH list:small x"),
                 of(
                         "list:large",
@@ -182,17 +187,17 @@ class VerifyIT {
                 of(
                         "expiring:string",
                         Kind.EXPIRY,
-                        "expires 2100-01-01T00:00:00Z, in the target 2100-01-01T00:00:00.001Z",
+                        "expires 2100-01-01T00:00:00Z in the source, 2100-01-01T00:00:00.001Z in the target",
                         "PEXPIREAT expiring:string " + (DataSet.FAR + 1)),
                 of(
                         "expiring:string",
                         Kind.EXPIRY,
-                        "expires 2100-01-01T00:00:00Z, in the target never",
+                        "expires 2100-01-01T00:00:00Z in the source, never in the target",
                         "PERSIST expiring:string"),
                 of(
                         "list:small",
                         Kind.EXPIRY,
-                        "expires never, in the target 2100-01-01T00:00:00Z",
+                        "expires never in the source, 2100-01-01T00:00:00Z in the target",
                         "PEXPIREAT list:small " + DataSet.FAR),
                 of("stream:plain", Kind.VALUE, "value: 1 entry is missing in the target", "XDEL stream:plain 1-1"),
                 of("stream:plain", Kind.STREAM, "stream: different last-generated-id", "XSETID stream:plain 9-9"),
@@ -258,17 +263,17 @@ class VerifyIT {
                 of(
                         "hash:fields",
                         Kind.FIELD_EXPIRY,
-                        "expiry of fields: 1 field differs",
+                        "field TTLs: 1 field differs",
                         "HPEXPIREAT hash:fields " + (DataSet.FAR + 1) + " FIELDS 1 f"),
                 of(
                         "hash:fields",
                         Kind.FIELD_EXPIRY,
-                        "expiry of fields: 1 field is missing in the target",
+                        "field TTLs: 1 field is missing in the target",
                         "HPERSIST hash:fields FIELDS 1 f"),
                 of(
                         "hash:large",
                         Kind.FIELD_EXPIRY,
-                        "expiry of fields: 1 field is only in the target",
+                        "field TTLs: 1 field is only in the target",
                         "HPEXPIREAT hash:large " + DataSet.FAR + " FIELDS 1 f77"));
     }
 }

@@ -31,18 +31,21 @@ public final class CallFailures {
                 : call.timeoutNanos;
         String when = "within its timeout of " + Durations.format(limitNanos);
         if (state instanceof CallState.Queued queued && !queued.link().isDead()) {
-            return aborted(call, state, when + ". " + BLOCKED_LOOP_HINT, "the I/O thread did not process it");
+            // The message for a call that may have run shows no wait reason, so the hint must follow the time.
+            return call.retries().maybeApplied()
+                    ? aborted(call, state, when + ". " + BLOCKED_LOOP_HINT, "")
+                    : aborted(call, state, when, "the I/O thread did not process it. " + BLOCKED_LOOP_HINT);
         }
         if (state instanceof CallState.Sent && call.traits.blocks(call.request)) {
             return aborted(
-                    call, state, when + ". To block for longer, use a view with a longer timeout (View.within)", "");
+                    call, state, when + ". To block for longer, increase the timeout with View.within(Duration)", "");
         }
         CallDestination destination = call.destination();
         return aborted(
                 call,
                 state,
                 when,
-                destination == null ? "it did not reach the front of the queue" : destination.waitReason());
+                destination == null ? "it was still queued behind other calls" : destination.waitReason());
     }
 
     /**
@@ -64,9 +67,9 @@ public final class CallFailures {
         Freshness freshness = call.policy.freshness();
         if (freshness.level() == Freshness.Level.BOUNDED && call.traits.isRead()) {
             return new StaleReadException(call.name() + " did not complete " + when + ": " + reason
-                    + ", so the replication lag is unknown (" + freshness + ")");
+                    + ". Lockstep could not verify that any replica satisfies " + freshness);
         }
-        return new NoPrimaryException(call.name() + " was not sent: " + reason + " " + when
+        return new NoPrimaryException(call.name() + " was not sent " + when + ": " + reason
                 + ". The command was not executed and is safe to retry");
     }
 

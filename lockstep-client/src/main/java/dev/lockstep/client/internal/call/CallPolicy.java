@@ -30,7 +30,8 @@ public record CallPolicy(
 
     public CallPolicy withTimeout(Duration timeout) {
         if (timeout.isNegative() || timeout.isZero()) {
-            throw new IllegalArgumentException("The call timeout must be positive, but was " + timeout);
+            throw new IllegalArgumentException(
+                    "The call timeout must be positive, but was " + timeout.toMillis() + " ms");
         }
         long nanos = timeout.toNanos();
         return new CallPolicy(freshness, waitForReplica, () -> nanos, durability, repair, onRollback, floors);

@@ -214,7 +214,7 @@ public final class DeadlineSweeper {
             remaining = List.copyOf(pending);
             pending.clear();
         }
-        remaining.forEach(call -> call.abort(when, "it waited"));
+        remaining.forEach(call -> call.abort(when, "it was still queued"));
     }
 
     /**

@@ -112,15 +112,14 @@ public record CommandTraits(
         add(Access.MAYBE_BLOCKING_READ, "XREAD");
         add(Access.MAYBE_BLOCKING_WRITE, "XREADGROUP");
         add(Access.ROLE_CHANGE, "REPLICAOF SLAVEOF");
-        String exclusive = "it needs a dedicated connection: use Lockstep.exclusive()";
+        String exclusive = "it requires a dedicated connection. Use Lockstep.exclusive()";
         addRefused(Access.PREAMBLE, exclusive, "MULTI WATCH SELECT");
         addRefused(Access.WRITE, exclusive, "EXEC DISCARD UNWATCH WAIT WAITAOF");
         addRefused(
                 Access.WRITE,
-                "Pub/Sub needs a dedicated connection: use Lockstep.pubSub()",
+                "it requires a dedicated connection. For Pub/Sub, use Lockstep.pubSub()",
                 "SUBSCRIBE PSUBSCRIBE SSUBSCRIBE UNSUBSCRIBE PUNSUBSCRIBE SUNSUBSCRIBE MONITOR");
-        String shared =
-                "it would change a connection that all callers share: set user, password and options when connecting";
+        String shared = "it would affect all callers. Set the user, password and connection options in the URI instead";
         addRefused(Access.PREAMBLE, shared, "AUTH HELLO RESET");
         addRefused(Access.WRITE, shared, "READONLY READWRITE QUIT ASKING SYNC PSYNC");
         // The remaining commands with known key positions, such as DEL and EVAL, are ordinary writes.
@@ -181,8 +180,7 @@ public record CommandTraits(
                 ? new CommandTraits(
                         Access.WRITE,
                         false,
-                        "CLIENT " + subcommand + " would change a connection that all callers share: use"
-                                + " Lockstep.exclusive()")
+                        "CLIENT " + subcommand + " would affect all callers. Use Lockstep.exclusive()")
                 : WRITE;
     }
 

@@ -50,7 +50,7 @@ public final class EncodedRequest {
         } catch (Throwable e) {
             throw new RefusedException(
                     command.getType() + " was not sent: its arguments cannot be encoded ("
-                            + e.getClass().getSimpleName() + "). Check them and the codec of the view",
+                            + e.getClass().getSimpleName() + "). Check the arguments and the RedisCodec",
                     e);
         } finally {
             buffer.release();

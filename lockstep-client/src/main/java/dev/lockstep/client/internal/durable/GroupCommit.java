@@ -105,7 +105,7 @@ public final class GroupCommit {
     public void awaitConfirmation(Call call, @Nullable PositionMark mark, Runnable deliver, long nowNanos) {
         int requiredReplicas = call.policy.durability().replicas();
         if (mark == null) {
-            call.fail(lostException(call, "by a node that is no longer the primary"));
+            call.fail(lostException(call, "by a node that lost the primary role"));
             return;
         }
         Group newGroup = null;
@@ -230,14 +230,15 @@ public final class GroupCommit {
 
     private void failAsLost(Group group) {
         for (Write write : group.writes) {
-            write.call().fail(lostException(write.call(), "by a primary that was then replaced in a failover"));
+            write.call().fail(lostException(write.call(), "by a primary that was replaced in a failover"));
         }
     }
 
     private NotDurableException lostException(Call call, String how) {
         return new NotDurableException(
-                call.name() + " was executed " + how + ", before enough replicas confirmed it ("
-                        + call.policy.durability() + "): the current primary of shard " + shard.name()
+                call.name() + " was executed " + how + " before enough replicas confirmed the write"
+                        + " (required durability: " + call.policy.durability() + "). The current primary of shard "
+                        + shard.name()
                         + " may not have the write. Read the key, and write it again if the write was lost",
                 List.of(),
                 List.of(),
@@ -246,8 +247,8 @@ public final class GroupCommit {
 
     private RedisException unknownOffsetException(Call call) {
         return new OutcomeUnknownException(call.name() + " was executed by the primary of shard " + shard.name()
-                + ", which did not report its replication offset afterwards: it is unreachable or rejects INFO"
-                + " (grant the user +info). The write may not have been replicated: check the key before retrying");
+                + ", but may not have been replicated. Lockstep cannot read the replication offset, because the"
+                + " primary is unreachable or rejects INFO (the user needs +info). Check the key before retrying");
     }
 
     /** The exception for a write that has timed out. It says which replicas hold the write. */
@@ -275,14 +276,15 @@ public final class GroupCommit {
                                 ? "all replicas "
                                 : group.requiredReplicas + (group.requiredReplicas == 1 ? " replica " : " replicas "))
                 .append(when);
-        text.append(": ").append(holders.isEmpty() ? "no replica has the write" : "confirmed by " + joined(holders));
+        text.append(": ")
+                .append(holders.isEmpty() ? "no replica has the write" : "confirmed only by " + joined(holders));
         if (!lacking.isEmpty()) {
             text.append("; ").append(joined(lacking));
         } else if (holders.isEmpty()) {
             text.append(", as there are no replicas that could be promoted");
         }
         if (!unpromotable.isEmpty()) {
-            text.append("; not counted (never promoted): ").append(joined(unpromotable));
+            text.append("; replicas that cannot be promoted do not count: ").append(joined(unpromotable));
         }
         text.append(". The write may be lost if the primary fails. Restore the replicas, or retry the write if"
                 + " that is safe");

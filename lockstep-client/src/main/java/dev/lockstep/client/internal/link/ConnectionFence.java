@@ -85,7 +85,7 @@ public final class ConnectionFence {
             public void onConnectionLost() {
                 add(former);
                 killed.completeExceptionally(new IllegalStateException(
-                        "The connection was lost before the previous connection could be killed"));
+                        "The new connection was lost before CLIENT KILL of the previous connection completed"));
             }
         };
         if (!link.send(InternalCommands.number(CommandType.CLIENT, filters), callback)) {

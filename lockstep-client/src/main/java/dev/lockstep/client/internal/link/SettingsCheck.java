@@ -28,12 +28,13 @@ final class SettingsCheck {
             new Rule(
                     "repl-diskless-load",
                     "flush-before-load",
-                    "a replica is empty after an interrupted full resync, but still reports its old offset. Set"
-                            + " it to disabled or swapdb"),
+                    "a replica is empty after an interrupted full resync, but still reports its old offset. Change the"
+                            + " setting to disabled or swapdb"),
             new Rule(
                     "replica-ignore-maxmemory",
                     "no",
-                    "a replica evicts keys that its primary still has, and does not report which. Set it to yes"));
+                    "a replica evicts keys that its primary still has, so reads can miss existing keys. Change the"
+                            + " setting to yes"));
 
     private final Events events;
     private final Set<String> checkedServers = ConcurrentHashMap.newKeySet();
@@ -57,7 +58,7 @@ final class SettingsCheck {
 
     private void evaluate(Rule rule, Attempt attempt) {
         if (attempt.error() != null) {
-            log.debug("{} does not report its {}: {}", attempt.link, rule.name(), attempt.error());
+            log.debug("Cannot check the setting {} on {}: {}", rule.name(), attempt.link, attempt.error());
         } else if (attempt.getOutput().get() instanceof Map<?, ?> settings
                 && rule.unsafeValue().equals(settings.get(rule.name()))) {
             events.onUnsafeSetting(

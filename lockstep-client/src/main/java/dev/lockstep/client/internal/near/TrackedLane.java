@@ -205,7 +205,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
 
     /** Closes a link that cannot serve near caches. */
     void closeUnusable(NodeLink source, String reason) {
-        log.debug("{} is left: {}", source, reason);
+        log.debug("Closing the near cache connection to {}: {}", source, reason);
         source.close();
     }
 

@@ -106,7 +106,7 @@ final class TrackedLinkHandler implements NodeLink.Handler {
             replyReceived = true;
             String error = ttl.error();
             if (error != null && error.startsWith("NOPERM")) {
-                lane.warn(ttl.link.address + " does not report key TTLs (" + error + "): grant the user +pttl");
+                lane.warn(ttl.link.address + " rejected PTTL (" + error + "). Grant the user +pttl");
             } else if (millis instanceof Long number) {
                 ttlMillis = number;
             }
@@ -211,8 +211,8 @@ final class TrackedLinkHandler implements NodeLink.Handler {
         }
         if (clusterInfoRefused) {
             log.info(
-                    "{} rejects CLUSTER INFO, so near caches will not notice if it is cut off from its cluster."
-                            + " Grant the user +cluster|info",
+                    "{} rejects CLUSTER INFO, so near caches may serve stale values if that node is partitioned from"
+                            + " its cluster. Grant the user +cluster|info",
                     reply.link.address);
         }
     }

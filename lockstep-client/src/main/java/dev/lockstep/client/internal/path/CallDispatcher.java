@@ -108,7 +108,7 @@ public final class CallDispatcher {
             return null;
         }
         RuntimeException refusal = new UnsupportedOperationException(
-                command.getType() + " is not allowed on a shared view: " + traits.refusal());
+                command.getType() + " is not allowed on a shared connection: " + traits.refusal());
         if (traits.access() == CommandTraits.Access.PREAMBLE) {
             throw refusal;
         }
@@ -224,6 +224,7 @@ public final class CallDispatcher {
 
     private static void refuseAsClosed(Call call) {
         call.fail(new NotSentException(call.name()
-                + " was not sent: this Lockstep instance is closed. Create a new instance, or close this one later"));
+                + " was not sent: this Lockstep instance is closed. Close it only after its last call, or create a new"
+                + " instance"));
     }
 }

@@ -157,7 +157,7 @@ final class ExclusiveConnector {
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
                         lastFailure = "connecting to " + primary + " failed (" + Causes.rootMessage(failure) + ")";
-                        shard.context.requestProbe(primary, "no exclusive connection");
+                        shard.context.requestProbe(primary, "cannot open an exclusive connection");
                         retryIn(FAILURE_BACKOFF.delayNanos(failures++));
                     }
                 });

@@ -244,8 +244,8 @@ public final class ExclusiveDispatcher implements Dispatcher {
     /** Counts the call as outstanding, or fails it and returns false. */
     private boolean admit(Call call, ExclusiveLink link) {
         if (call.failIfWouldDeadlock(link.connection)) {
-            markTransactionIncomplete(
-                    new RefusedException(call.name() + " was called on the I/O thread that delivers its reply"));
+            markTransactionIncomplete(new RefusedException(
+                    call.name() + " was called synchronously on the I/O thread, which would" + " deadlock"));
             return false;
         }
         if (link.shard.primary.isIsolated()) { // it may have been replaced behind a network partition
@@ -260,7 +260,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         call.fail(new NotSentException(call.name() + " was not sent: this exclusive connection to "
                 + link.address()
                 + Objects.requireNonNullElse(closeReason.get(), " was lost")
-                + ". Close it and retry on a new connection"));
+                + (closeReason.get() == null ? ". Close it and retry on a new one" : ". Retry on a new one")));
         return false;
     }
 
@@ -460,8 +460,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
                 entry.call.fail(new NotSentException("The transaction on the exclusive connection to " + address
                         + " was not executed: the connection was lost before EXEC. It is safe to retry"));
             } else {
-                entry.call.abort(
-                        "before the connection was lost", "the exclusive connection to " + address + " was lost");
+                entry.call.abort("before the connection was lost", "it was still queued for " + address);
             }
         }
     }

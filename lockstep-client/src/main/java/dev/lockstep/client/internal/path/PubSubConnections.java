@@ -238,7 +238,7 @@ public final class PubSubConnections {
                         return connect(codec, slot, deployment.dataNode(address), shard);
                     } catch (RedisException e) {
                         lastFailure = e;
-                        shard.context.requestProbe(address, "no Pub/Sub connection");
+                        shard.context.requestProbe(address, "cannot open a Pub/Sub connection");
                     }
                 }
                 preferredShard.incrementAndGet();

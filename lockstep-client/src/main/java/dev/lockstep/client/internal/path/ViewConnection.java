@@ -70,7 +70,7 @@ public final class ViewConnection implements Dispatcher {
     public void pipeline(boolean on) {
         if (on && shared) {
             throw new UnsupportedOperationException(
-                    "setAutoFlushCommands(false) is not allowed on a shared view: it would put the calls"
+                    "setAutoFlushCommands(false) is not allowed on a shared connection: it would put the calls"
                             + " of all threads into one pipeline. Call it on a View.connection(), or use View.batch");
         }
         pipelined = on;

@@ -129,7 +129,7 @@ public final class BlockingLane implements CallDestination {
                     : "a dedicated connection to " + address + " could not be opened (" + Causes.rootMessage(failure)
                             + ")";
             if (newLink == null) {
-                shard.requestProbe(address, "no connection for a blocking command");
+                shard.requestProbe(address, "cannot open a connection for a blocking command");
                 retry(call, failures.getAndIncrement());
             } else if (register(newLink)) {
                 send(call, newLink);

@@ -296,8 +296,8 @@ public final class PrimaryLane {
 
     /** Fails the held retries of writes, because the connection that carried their first attempt could not be fenced. */
     private void failRepeatedWrites() {
-        String when = "before its connection was lost; the server does not allow CLIENT KILL of that connection,"
-                + " which is required for a safe retry";
+        String when = "before its connection was lost. A safe retry requires CLIENT KILL of that connection, which the"
+                + " server does not allow";
         removeHeld(call -> call.retries().maybeApplied()).forEach(call -> call.abort(when, ""));
     }
 
@@ -366,7 +366,7 @@ public final class PrimaryLane {
                 // The last reads may have seen the next primary's writes, so replicas must catch up with that primary.
                 shard.history.replicaFloor.raise(lastPrimary.addNextPrimaryMark(markBetweenLinks()));
                 if (transition(Event.DEMOTED) == Action.RETIRE) {
-                    log.info("{} of shard {} is no longer a primary", source.address, shard.name());
+                    log.info("Shard {}: {} is no longer a primary", shard.name(), source.address);
                 }
                 return;
             }

@@ -322,8 +322,8 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
         if (!refusalLogged) {
             refusalLogged = true;
             log.warn(
-                    "{} does not report its replication offset ({}): reads go to the primary, and"
-                            + " rollbacks are reported at every failover. Grant the user +info",
+                    "{} does not report its replication offset ({}). All reads go to the primary, and every failover"
+                            + " is reported as a rollback. If this is a permission error, grant the user +info",
                     attempt.link,
                     attempt.error());
         }

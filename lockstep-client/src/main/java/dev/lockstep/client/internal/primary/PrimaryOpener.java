@@ -105,7 +105,7 @@ final class PrimaryOpener {
     void onConnectFailed(NodeAddress address, @Nullable Throwable failure) {
         error = ": " + (failure == null ? "the server closes new connections" : Causes.rootMessage(failure));
         log.debug("Cannot connect to a primary at {}{}", address, error);
-        shard.requestProbe(address, "no primary at this address");
+        shard.requestProbe(address, "cannot connect to a primary at this address");
     }
 
     /** A colon and why the last attempt to connect failed; empty if it has not. */

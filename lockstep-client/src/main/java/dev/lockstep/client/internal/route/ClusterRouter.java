@@ -138,7 +138,7 @@ final class ClusterRouter implements Router {
         NodeAddress node = redirect.node();
         ShardRoute target = node == null ? null : shardOf(node);
         if (node != null) {
-            from.context.requestProbe(node, "named by " + redirect.text());
+            from.context.requestProbe(node, "redirected by " + redirect.text());
         }
         RedirectDecision decision = RedirectDecision.of(
                 call,
@@ -184,7 +184,7 @@ final class ClusterRouter implements Router {
         NodeAddress node = redirect.node();
         from.requestPrimaryProbe(redirect.text());
         if (redirect.kind() == Redirect.Kind.MOVED && node != null && !from.hasNode(node) && slot >= 0) {
-            from.context.requestProbe(node, "named by " + redirect.text());
+            from.context.requestProbe(node, "redirected by " + redirect.text());
             slots.startHandoff(slot, from, shardOf(node), 0, redirect.text());
         }
     }

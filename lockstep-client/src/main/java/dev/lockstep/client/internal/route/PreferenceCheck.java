@@ -34,9 +34,10 @@ public final class PreferenceCheck {
                 .toList();
         if (!replicas.isEmpty() && --remainingChecks == 0) {
             log.warn(
-                    "No replica matches the preference (preferReplicas; in Spring read-from or"
-                            + " lockstep.prefer-replicas), so reads use all replicas, such as {}. A subnet or a regex must"
-                            + " match these hosts, and a zone needs Valkey's availability-zone",
+                    "No replica matches the configured preference, so reads use all replicas, such as {}. Check"
+                            + " preferReplicas (with Spring Boot, read-from or lockstep.prefer-replicas): a subnet or"
+                            + " regex must match a replica's host, and a zone must match its availability-zone setting"
+                            + " (Valkey only)",
                     replicas);
         }
     }

@@ -1,6 +1,7 @@
 package dev.lockstep.client.internal.route;
 
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.Topology;
 import org.jspecify.annotations.Nullable;
 
@@ -32,10 +33,12 @@ public final class Readiness {
                 return "the primary of shard " + shard.name() + " (" + primary + ") did not respond";
             }
         }
-        boolean uncovered = routes.shards().isEmpty()
-                || (routes.isCluster() && !topology.uncovered().isEmpty());
-        return uncovered
-                ? "no shard owned the slots " + topology.uncovered() + routes.environment.discoveryErrorSuffix()
+        if (routes.shards().isEmpty()) {
+            return "no shard was known yet" + routes.environment.discoveryErrorSuffix();
+        }
+        return routes.isCluster() && !topology.uncovered().isEmpty()
+                ? "no shard owned the slots " + SlotRange.text(topology.uncovered())
+                        + routes.environment.discoveryErrorSuffix()
                 : null;
     }
 }

@@ -302,8 +302,9 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     private void warnOfRoleChange(Call call, NodeAddress server) {
         if (roleChanged.add(server)) {
             log.warn(
-                    "{} reached {}, which was the primary of shard {}. A view follows the primary, so the next call may reach another"
-                            + " server. To replace a primary, use Lockstep.switchover()",
+                    "{} was executed on {}, the primary of shard {} at that time. Lockstep routes commands to"
+                            + " whichever server is the primary, so a follow-up command may run on a different server."
+                            + " To change the primary safely, use Lockstep.switchover()",
                     call.name(),
                     server,
                     name());

@@ -104,7 +104,7 @@ final class SingleShardRouter implements Router {
 
     @Override
     public void onRedirect(Call call, Redirect redirect, ShardRoute from) {
-        throw new IllegalStateException("Redirects are parsed only in a cluster: " + redirect.text());
+        throw new IllegalStateException("Internal error: unexpected redirect outside cluster mode: " + redirect.text());
     }
 
     @Override

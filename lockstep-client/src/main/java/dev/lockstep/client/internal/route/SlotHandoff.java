@@ -164,7 +164,8 @@ final class SlotHandoff implements CallDestination {
 
     @Override
     public String waitReason() {
-        return "slot " + slot + " had no available owner (" + reason + routes.environment.discoveryErrorSuffix() + ")";
+        return "slot " + slot + " was unavailable (last update: " + reason + ")"
+                + routes.environment.discoveryErrorSuffix();
     }
 
     synchronized void removeCompleted() {

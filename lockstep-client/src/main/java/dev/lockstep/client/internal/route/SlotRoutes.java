@@ -239,7 +239,7 @@ final class SlotRoutes {
             scheduler.schedule(OWNER_LOOKUP_DELAY_NANOS, () -> {
                 ShardRoute owner = topologyOwner(handoff.slot);
                 if (owner != null && !handoff.hasTarget()) {
-                    handoff.setTarget(owner, "according to the cluster topology");
+                    handoff.setTarget(owner, "owner found in the cluster topology");
                 } else {
                     resolveTargetLater(handoff);
                 }
@@ -289,7 +289,7 @@ final class SlotRoutes {
 
     /** Fails the calls that wait in handoffs. */
     void close() {
-        handoffs.forEach(
-                handoff -> handoff.close().forEach(call -> call.abort("before Lockstep was closed", "it waited")));
+        handoffs.forEach(handoff ->
+                handoff.close().forEach(call -> call.abort("before Lockstep was closed", "its slot was unavailable")));
     }
 }

@@ -45,10 +45,11 @@ public final class CallTimeout {
                 .anyMatch(shard -> !shard.replicas().isEmpty());
         if (canFailOver && warned.compareAndSet(false, true)) {
             log.warn(
-                    "{}: a failover takes about {} s ({} is {}), but calls time out after {}. To let them wait,"
+                    "{}: a failover takes about {} s ({} is {}), but calls time out after {}, so they may fail during"
+                            + " a failover. To let them wait,"
                             + " set lockstep.wait-for-failover=true with Spring Boot, or waitForFailover(true) on"
-                            + " Lockstep.builder. In a web server, also set lockstep.max-waiting-threads=50, or"
-                            + " maxWaitingThreads(50)",
+                            + " Lockstep.builder. In a web server, also limit the blocked threads with"
+                            + " lockstep.max-waiting-threads=50 or maxWaitingThreads(50)",
                     environment.deployment(),
                     timing.expectedDuration().plusMillis(999).toSeconds(),
                     timing.setting(),

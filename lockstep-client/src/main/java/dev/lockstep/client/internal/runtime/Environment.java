@@ -23,6 +23,6 @@ public record Environment(
     /** A colon and the reason why no primary was ever found, to end a message with. Empty once a primary was found. */
     public String discoveryErrorSuffix() {
         String error = topology.discoveryError();
-        return error.isEmpty() ? "" : ": " + error;
+        return error.isEmpty() ? "" : ". " + error;
     }
 }

@@ -13,11 +13,11 @@ class CallFailuresTest {
     @ParameterizedTest(name = "{0}, {1}: {2}")
     @CsvSource(delimiter = '|', textBlock = """
             # command | events                        | exception           | message
-            GET k     | -                             | NoPrimary           | it did not reach the front of the queue
+            GET k     | -                             | NoPrimary           | it was still queued behind other calls
             INCR k    | held                          | NoPrimary           | The command was not executed
             INCR k    | connecting                    | NoPrimary           | no connection was free
             INCR k    | queued                        | NoPrimary           | is blocking the I/O thread
-            INCR k    | queued-on-dead                | NoPrimary           | it did not reach the front of the queue
+            INCR k    | queued-on-dead                | NoPrimary           | it was still queued behind other calls
             INCR k    | sent unsent held              | NoPrimary           | The command was not executed
             GET k     | sent                          | RedisCommandTimeout | sent to redis:6379 but received no reply
             INCR k    | sent                          | OutcomeUnknown      | sent to redis:6379 but received no reply

@@ -151,7 +151,7 @@ class WriteJournalTest {
         LostWrites less = journal.removeLost("s", new Lineage(new Position("old snapshot", 0), graph));
         assertThat(less.confirmedToo()).isTrue();
         assertThat(less.writes()).isEmpty();
-        assertThat(less.toString()).startsWith("Lockstep cannot confirm that shard s still has its earlier writes");
+        assertThat(less.toString()).startsWith("Shard s may have lost earlier writes");
         assertThat(journal.removeLost("s", new Lineage(new Position("old snapshot", 0), graph)))
                 .as("told twice")
                 .isNull();

@@ -15,6 +15,6 @@ record Actor(int thread, int session, long boundNanos) implements Serializable {
     static final int SHARED = -1;
 
     String label() {
-        return session == SHARED ? "thread " + thread + " (shared view)" : "session " + session;
+        return session == SHARED ? "thread " + thread + " (shared session)" : "session " + session;
     }
 }

@@ -110,8 +110,8 @@ final class AppliedTwiceChecker implements Checker {
                 violations.add(new Violation(
                         Anomaly.APPLIED_TWICE,
                         atNanos,
-                        observation + ": " + (surplus - unknownIncrements)
-                                + " more than the INCR calls of its only writer account for"));
+                        observation + ", which is " + (surplus - unknownIncrements)
+                            + " more than expected from the number of INCR calls"));
             }
             unknownIncrements = Math.max(0, unknownIncrements - surplus);
             highestValue = value;

@@ -103,14 +103,14 @@ final class AvailabilityChecker {
     }
 
     private static Violation violation(ProbedOutage.Read read, int checkCount) {
-        String outcome = read.failure() == null ? "did not return until " : "failed with " + read.failure();
+        String outcome = read.failure() == null ? "did not return until " : "failed (" + read.failure() + ")";
         return new Violation(
                 Anomaly.READ_NOT_ANSWERED,
                 read.invokedNanos(),
                 "A read " + read.description() + " started at " + Formats.timestamp(read.invokedNanos()) + " and "
                         + outcome + (read.failure() == null ? "" : " at ")
                         + Formats.timestamp(read.returnedNanos())
-                        + ", although every replica was within the staleness bound and served "
+                        + ", although every replica was recent enough and served "
                         + Formats.count(checkCount, "later read"));
     }
 }

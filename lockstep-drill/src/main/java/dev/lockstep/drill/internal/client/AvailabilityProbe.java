@@ -87,7 +87,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
         try {
             preparedOutage = outage.prepare() ? outage : null;
         } catch (RedisException | LocalRedisException e) {
-            LOG.debug("Skipping the availability check for this fault", e);
+            LOG.debug("Cannot prepare the read availability check; skipping it for this fault", e);
         }
         if (preparedOutage == null) {
             outage.end();
@@ -109,7 +109,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
             thread.join(2 * TIMEOUT.toMillis());
             if (thread.isAlive()) {
                 throw new IllegalStateException(
-                        "A call is still blocked after its timeout. Stack trace: " + List.of(thread.getStackTrace()));
+                        "A Redis call did not return after its timeout. Stack trace: " + List.of(thread.getStackTrace()));
             }
         }
         return outages.stream()
@@ -271,7 +271,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                     task.run();
                 } catch (RedisException e) {
                     sent = !(e instanceof NotSentException);
-                    LOG.debug("A call failed during the outage", e);
+                    LOG.debug("A call failed while the primary was down, as expected", e);
                 } finally {
                     if (sent) {
                         ended = true;
@@ -303,7 +303,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                 try {
                     String read = view.sync().get(prefix + key);
                     wrongValue = !Objects.equals(read, expected);
-                    failure = wrongValue ? "the wrong value " + read : null;
+                    failure = wrongValue ? "unexpected value " + read : null;
                 } catch (RuntimeException e) {
                     failure = e.getClass().getSimpleName();
                 }

@@ -65,7 +65,7 @@ public final class ClientExecution implements AutoCloseable {
             throws InterruptedException {
         if (!clients.equals(InProcessClients.DEFAULT_CLIENTS)
                 && Schedule.of(settings).pausesApplication()) {
-            throw new IllegalArgumentException("Only the built-in clients can run in a separate process");
+            throw new IllegalArgumentException("The fault pause-app supports only the built-in clients");
         }
         listener.onPhase("starting servers");
         try (ClientExecution execution = new ClientExecution(settings, clients, listener)) {

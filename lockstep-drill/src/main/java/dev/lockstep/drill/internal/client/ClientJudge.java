@@ -110,8 +110,8 @@ final class ClientJudge {
             if (count > 0) {
                 invalidReasons.add(finding.anomaly().title() + ": " + count + " of " + finding.judged() + " checked");
             } else if (finding.judged() == 0 && applies(finding, history)) {
-                inconclusiveReasons.add("No calls were eligible for the check: "
-                        + finding.anomaly().title());
+                inconclusiveReasons.add("Cannot check for \"" + finding.anomaly().title()
+                        + "\": the drill made no call that this check applies to");
             }
         }
         if (!invalidReasons.isEmpty()) {
@@ -146,11 +146,11 @@ final class ClientJudge {
                     "No write succeeded after the last fault, although the endpoint pointed to the primary");
         }
         if (conditions.replicaWasUp() && readsByReplica == 0 && history.guarantees(Promise.REPLICA_READS)) {
-            inconclusiveReasons.add("No read was served by a replica, although one was up");
+            inconclusiveReasons.add("Cannot check replica reads: no read was served by a replica, although one was up");
         }
         for (Map.Entry<Key.Type, Long> missing : countUnreadableKeys(history).entrySet()) {
             inconclusiveReasons.add(Formats.count(missing.getValue(), "key") + " (" + missing.getKey()
-                    + ") could not be read after the last call");
+                    + ") could not be read for the final check");
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

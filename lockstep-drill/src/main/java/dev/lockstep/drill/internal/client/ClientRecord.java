@@ -61,7 +61,7 @@ record ClientRecord(
                 try {
                     valuesByKeyId.put(key.id(), parseNumbers(key, readValue(key, owner)));
                 } catch (LocalRedisException e) {
-                    LOG.warn("Cannot read {} after the last call", key.name(), e);
+                    LOG.warn("Cannot read key {} for the final check", key.name(), e);
                 }
             }
         }

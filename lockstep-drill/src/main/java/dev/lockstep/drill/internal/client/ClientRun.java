@@ -52,8 +52,8 @@ final class ClientRun implements AutoCloseable {
         for (Thread thread : threads) {
             thread.join(timeout.toMillis());
             if (thread.isAlive()) {
-                throw new IllegalStateException("A call by " + client.name() + " did not complete within " + timeout
-                        + ", although every call has a timeout. Stack trace: "
+                throw new IllegalStateException("A call by " + client.name() + " did not complete within "
+                        + timeout.toSeconds() + " s" + ", although every call has a timeout. Stack trace: "
                         + List.of(thread.getStackTrace()));
             }
         }

@@ -39,7 +39,7 @@ public final class ClientTable {
                     client -> violationCell(client, anomaly),
                     client -> violationCount(client, anomaly) > 0);
         }
-        table.addStatistic("acknowledged INCR/RPUSH lost", client -> formatLost(client.figures()));
+        table.addStatistic("lost INCR/RPUSH writes", client -> formatLost(client.figures()));
         table.addCount(
                 "  reported as lost but present", client -> client.figures().toldThere());
         table.addCount("calls", client -> client.figures().calls());
@@ -83,6 +83,7 @@ public final class ClientTable {
         table.addCount("calls", client -> client.figures().calls());
         table.addStatistic("reads from a replica", client -> formatReplicaReads(client.figures()));
         table.addCount("stale reads", client -> violationCount(client, Anomaly.OWN_WRITE_NOT_READ));
+        table.addCount("lost INCR/RPUSH writes", client -> client.figures().lost());
         table.addStatistic(
                 "longest write outage",
                 client -> Formats.millis(client.figures().writes().stall()));
@@ -92,12 +93,24 @@ public final class ClientTable {
         long stale = violationCount(comparisonClient, Anomaly.OWN_WRITE_NOT_READ);
         // The first client is Lockstep.
         return table.text()
-                + "\nUnder replication lag, a failover and a restart, Lockstep always read its own writes"
-                + (result.clients().get(0).figures().told() > 0 ? " or reported them as lost" : "")
+                + "\nUnder replication lag, a failover and a restart, Lockstep had no stale reads"
                 + (stale == 0
-                        ? ",\nand in this run so did " + comparisonClient.name()
-                        : ",\nwhile " + comparisonClient.name() + " returned " + Formats.count(stale, "stale value"))
-                + ".\n";
+                        ? ".\nIn this run, neither did " + comparisonClient.name()
+                        : ",\nwhile " + comparisonClient.name() + " had " + Formats.number(stale))
+                + ".\n"
+                + describeLosses(result.clients().get(0).figures());
+    }
+
+    /** Explains the warning about lost writes that Lockstep has logged, if any. */
+    private static String describeLosses(Figures figures) {
+        if (figures.lost() > 0 || figures.reportedRollbacks() > 0) {
+            return "The failover lost writes that were not yet replicated."
+                    + " Lockstep reported this to the application.\n";
+        }
+        return figures.toldThere() == 0
+                ? ""
+                : "Lockstep warned of " + Formats.count(figures.toldThere(), "possibly lost write")
+                        + " after the failover, but the final check found none missing.\n";
     }
 
     private static String formatMedians(Figures figures) {
@@ -113,10 +126,10 @@ public final class ClientTable {
         List<String> sentences = new ArrayList<>();
         client.notJudged()
                 .forEach((promise, reason) ->
-                        sentences.add("Not checked, because " + reason + ": " + promise.description()));
+                        sentences.add("Not checked: " + promise.description() + ", because " + reason));
         if (client.notJudged().containsKey(Promise.LOSSES_REPORTED)) {
             sentences.add(
-                    "A loss counts as \"" + Anomaly.LOSS_NOT_REPORTED.title() + "\" only if no failover explains it");
+                    "Writes lost in a failover are not counted under \"" + Anomaly.LOSS_NOT_REPORTED.title() + "\"");
         }
         return sentences;
     }

@@ -133,7 +133,7 @@ final class LettuceAdapter implements ClientAdapter {
     @Override
     public ClientReports reports() {
         Map<Promise, String> unsupported =
-                primaryOnly ? Map.of(Promise.REPLICA_READS, "it connects only to the primary") : Map.of();
+                primaryOnly ? Map.of(Promise.REPLICA_READS, "this client connects only to the primary") : Map.of();
         // Lettuce reports no rollbacks, lost writes, emptied shards or unconfirmed writes, and makes basic calls only.
         return new ClientReports(List.of(), Map.of(), List.of(), false, unsupported, true);
     }

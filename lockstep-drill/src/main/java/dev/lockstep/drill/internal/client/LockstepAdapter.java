@@ -145,11 +145,11 @@ final class LockstepAdapter implements ClientAdapter {
         return List.of(
                 timeout,
                 "onRollback FAIL in every fourth session, REPORT in the others",
-                "every 200th call passes its session on as a serialized token",
+                "every 200th call serializes its session to a token and resumes from it",
                 usesDurableWrites()
                         ? "every 50th call waits for " + ALL_REPLICAS + ", another one for " + ONE_REPLICA
-                        : "ordinary writes instead of durable ones",
-                "every 10th read from " + NEAR_CACHE_SPEC);
+                        : "writes do not wait for replicas",
+                "every 10th read uses the near cache " + NEAR_CACHE_SPEC);
     }
 
     /**

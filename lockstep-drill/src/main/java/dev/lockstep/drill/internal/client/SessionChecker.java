@@ -158,7 +158,7 @@ final class SessionChecker implements Checker {
                     read.describe(history.key(read)) + ", although "
                             + missed.actor().label() + " " + verb + " "
                             + missed.value() + " at " + Formats.timestamp(missed.returnedNanos())
-                            + (rolledBack ? "; a failover rolled it back, and the rollback was not reported" : "")));
+                            + (rolledBack ? "; a failover lost that value, and the client did not report it" : "")));
         }
 
         /**

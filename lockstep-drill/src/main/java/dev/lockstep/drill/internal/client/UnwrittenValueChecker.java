@@ -75,8 +75,8 @@ final class UnwrittenValueChecker implements Checker {
                 return ", which was never written";
             }
             return write.outcome().kind() == CallOutcome.Kind.NOT_APPLIED
-                    ? ", whose write had been reported as not applied: "
-                            + write.outcome().failure()
+                    ? ", although the client had reported that write as not applied ("
+                            + write.outcome().failure() + ")"
                     : null;
         }
     }

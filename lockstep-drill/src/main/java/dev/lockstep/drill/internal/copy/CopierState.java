@@ -1,5 +1,7 @@
 package dev.lockstep.drill.internal.copy;
 
+import dev.lockstep.drill.internal.report.EnumIds;
+import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.sync.SyncProgress;
 import java.util.Comparator;
 import java.util.List;
@@ -74,6 +76,12 @@ record CopierState(
                 inStep && other.inStep,
                 shards + other.shards,
                 problem.isEmpty() ? other.problem : problem);
+    }
+
+    /** Such as {@code live, lag 120 B}, followed by the problem if there is one. */
+    String describe() {
+        return EnumIds.of(phase) + ", lag " + Formats.number(lagBytes) + " B"
+                + (problem.isEmpty() ? "" : ", blocked: " + problem);
     }
 
     boolean isLive() {

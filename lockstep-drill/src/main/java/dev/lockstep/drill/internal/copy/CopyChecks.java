@@ -2,6 +2,7 @@ package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.CopyResult;
 import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -58,8 +59,7 @@ final class CopyChecks {
             return "is a " + inSource.type() + " in the source but a " + inTarget.type() + " in the target";
         }
         if (inSource.expiresAtMillis() != inTarget.expiresAtMillis()) {
-            return "expires at " + inSource.expiresAtMillis() + " in the source but at " + inTarget.expiresAtMillis()
-                    + " in the target (-1: never)";
+            return describeExpiry(inSource) + " in the source but " + describeExpiry(inTarget) + " in the target";
         }
         int firstMismatch = 0;
         while (firstMismatch
@@ -75,6 +75,11 @@ final class CopyChecks {
                 + quoteElement(inSource, firstMismatch)
                 + " vs. "
                 + quoteElement(inTarget, firstMismatch);
+    }
+
+    private static String describeExpiry(KeyContent content) {
+        long millis = content.expiresAtMillis();
+        return millis < 0 ? "has no TTL" : "expires at " + Instant.ofEpochMilli(millis);
     }
 
     private static String quoteElement(KeyContent content, int index) {

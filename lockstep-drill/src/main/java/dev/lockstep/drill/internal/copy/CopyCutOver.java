@@ -90,8 +90,8 @@ final class CopyCutOver {
             if (stopRequestedAtNanos.isDone() == sourcePauses) {
                 violations.add(
                         sourcePauses
-                                ? "the cut-over asked to stop the writers, although the source supports CLIENT PAUSE"
-                                : "the cut-over did not ask to stop the writers, although the source does not"
+                                ? "the cut-over required stopping the writers manually, although the source supports CLIENT PAUSE"
+                                : "the cut-over did not prompt to stop the writers, although the source does not"
                                         + " support CLIENT PAUSE");
             }
             TimeUnit.MILLISECONDS.sleep(LINGER_MILLIS);
@@ -174,7 +174,7 @@ final class CopyCutOver {
     private void disconnectWriterAndUnpause() throws InterruptedException {
         CopyWriter writer = source.writer();
         if (stopRequestedAtNanos.isDone() && !waiter.tryAwait(writer::hasPolled, EXIT_TIMEOUT)) {
-            verifier.markInconclusive("the source did not respond to any consumer poll during the cut-over");
+            verifier.markInconclusive("the source did not respond to any poll of the test consumer during the cut-over");
         }
         writer.abort();
         writer.close();
@@ -210,7 +210,7 @@ final class CopyCutOver {
             String memberLabel = exits.size() == 1 ? label : label + " " + member;
             Copier.Exit exit = exits.get(member).getNow(null);
             if (exit == null) {
-                mismatches.add(memberLabel + " did not exit within " + Formats.duration(EXIT_TIMEOUT) + ": "
+                mismatches.add(memberLabel + " did not exit within " + Formats.duration(EXIT_TIMEOUT) + "; last output: "
                         + copiers.get(member).kill());
             } else if (!expected.test(exit)) {
                 mismatches.add(memberLabel + " exited with: " + exit.lastOutput());

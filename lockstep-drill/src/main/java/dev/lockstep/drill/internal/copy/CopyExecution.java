@@ -9,7 +9,6 @@ import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
 import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
-import dev.lockstep.drill.internal.report.EnumIds;
 import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.sync.SyncProgress;
 import java.io.IOException;
@@ -117,8 +116,8 @@ public final class CopyExecution implements AutoCloseable {
             Consumer<CopySide> beforeVerification)
             throws InterruptedException {
         CopyPlan plan = CopyPlan.of(settings);
-        listener.onPhase("starting servers: " + plan.source().id() + " and "
-                + plan.target().id());
+        listener.onPhase("starting servers (source: " + plan.source().id() + ", target: "
+                + plan.target().id() + ")");
         // Start the target in parallel with the source. It allows PSYNC (null).
         // distances() holds the simulated round-trip times.
         CompletableFuture<CopySide> targetStartup = CompletableFuture.supplyAsync(() -> CopySide.start(
@@ -189,8 +188,7 @@ public final class CopyExecution implements AutoCloseable {
             samples.add(new CopyResult.Sample(nowNanos, state.phase(), state.lagBytes(), state.lagMillis(), writes));
         }
         if (nowNanos - lastProgressNanos > PROGRESS_INTERVAL_NANOS) {
-            String description = EnumIds.of(state.phase()) + ", " + state.lagBytes() + " bytes of lag"
-                    + (state.problem().isEmpty() ? "" : ", " + state.problem());
+            String description = state.describe();
             listener.onCopy(
                     nowNanos,
                     description,
@@ -295,8 +293,8 @@ public final class CopyExecution implements AutoCloseable {
 
     private void awaitLive(BooleanSupplier live) throws InterruptedException {
         if (!waiter.tryAwait(live, LIVE_TIMEOUT)) {
-            String message = "sync did not reach the live phase within " + Formats.duration(LIVE_TIMEOUT) + ": "
-                    + copiers.state();
+            String message = "sync did not reach the live phase within " + Formats.duration(LIVE_TIMEOUT) + "; last state: "
+                    + copiers.state().describe();
             liveTimeouts.add(message);
             throw new IllegalStateException(message);
         }
@@ -330,7 +328,7 @@ public final class CopyExecution implements AutoCloseable {
             // After a slot has moved to another member's shard, two members follow that shard, so the members' total
             // exceeds the shard count.
             if (lastState.shards() <= source.side().shards()) {
-                verifier.markInconclusive("no slot was migrated between shards of different sync processes");
+                verifier.markInconclusive("no slot was migrated between shards that are handled by different sync processes");
             }
         }
     }
@@ -346,7 +344,9 @@ public final class CopyExecution implements AutoCloseable {
         injectionFailures.forEach(verifier::markInconclusive);
         verifier.add(CopyChecks.finding("copiers that gave up", 1L + injectedFaults.size(), unexpectedExits));
         verifier.add(CopyChecks.finding("copies that did not become live under load", 1, liveTimeouts));
-        List<String> behind = inSync ? List.of() : List.of("after " + Formats.duration(LIVE_TIMEOUT) + ": " + state);
+        List<String> behind = inSync
+                ? List.of()
+                : List.of("not caught up after " + Formats.duration(LIVE_TIMEOUT) + " (" + state.describe() + ")");
         verifier.add(CopyChecks.finding("in step at the end", 1, behind));
         emptySourceFault.findings().forEach(verifier::add);
         injector.lagFaults().findings().forEach(verifier::add);

@@ -143,7 +143,7 @@ final class CopyFaultInjector {
         waiter.await(
                 () -> member.state().phase() != SyncProgress.Phase.CONNECTING,
                 RECOVERY_TIMEOUT,
-                victim + " has resumed copying");
+                "the sync process has resumed copying");
         return new CopyResult.Struck(
                 planned.fault(),
                 victim,

@@ -127,7 +127,8 @@ final class CopyVerifier {
     void addMonitorFinding(Judged finding) {
         add(finding);
         if (finding.judged() < MIN_SAMPLE_SIZE) {
-            markInconclusive("too few values were read from the target during the copy: " + finding.judged());
+            markInconclusive("too few values were read from the target during the sync: " + finding.judged() + ", but "
+ + MIN_SAMPLE_SIZE + " are required");
         }
     }
 
@@ -172,7 +173,8 @@ final class CopyVerifier {
             return new Verdict(Verdict.Kind.INVALID, invalidReasons);
         }
         if (source.acknowledgedCount() < MIN_SAMPLE_SIZE) {
-            markInconclusive("too few writes were acknowledged: " + source.acknowledgedCount());
+            markInconclusive("too few writes were acknowledged: " + source.acknowledgedCount() + ", but "
+ + MIN_SAMPLE_SIZE + " are required");
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

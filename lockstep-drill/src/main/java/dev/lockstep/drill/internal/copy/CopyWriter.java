@@ -371,7 +371,7 @@ final class CopyWriter implements AutoCloseable {
         thread.join();
         RuntimeException cause = failure;
         if (cause != null) {
-            throw new IllegalStateException("The writer failed: " + cause, cause);
+            throw new IllegalStateException("The load generator failed: " + cause, cause);
         }
     }
 

@@ -86,7 +86,8 @@ final class KnownValueMonitor implements AutoCloseable {
         if (number == 0 || number % KEY_COUNT != key || number > writeCount.get()) {
             violations.add(PREFIX + key + " was [" + value + "] in the target, a value that the source never had");
         } else if (number < latestWriteNumbers[key] && !mayRollBack) {
-            violations.add(PREFIX + key + " regressed from write " + latestWriteNumbers[key] + " to write " + number);
+            violations.add(PREFIX + key + " in the target went back from version " + latestWriteNumbers[key]
+ + " to version " + number);
         } else {
             latestWriteNumbers[key] = number;
         }

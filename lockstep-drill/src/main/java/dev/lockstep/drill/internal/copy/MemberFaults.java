@@ -41,6 +41,11 @@ final class MemberFaults {
         this.onCopierKilled = onCopierKilled;
     }
 
+    private String processName(PlannedFault planned) {
+        return "sync process " + planned.selector() + " of " + copiers.all().size();
+    }
+
+    /** As in the JSON result. */
     private String memberName(PlannedFault planned) {
         return "member " + planned.selector() + "/" + copiers.all().size();
     }
@@ -84,7 +89,7 @@ final class MemberFaults {
             waiter.await(
                     () -> copier.state().phase() != SyncProgress.Phase.CONNECTING,
                     TIMEOUT,
-                    "the replacement for " + memberName(planned) + " has started");
+                    "the replacement for " + processName(planned) + " has started");
             TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
         } finally {
             thaw.run();
@@ -94,10 +99,10 @@ final class MemberFaults {
         // The resumed process must exit, and report that it was replaced, unless it had not yet begun to copy.
         if (!waiter.tryAwait(supersededExit::isDone, TIMEOUT)) {
             violations.add(
-                    memberName(planned) + " was still running " + Formats.duration(TIMEOUT) + " after it was resumed");
+                    processName(planned) + " was still running " + Formats.duration(TIMEOUT) + " after it was resumed");
         } else if (supersededExit.join().hadStartedCopying()
                 && !supersededExit.join().lastOutput().contains("no longer copies")) {
-            violations.add(memberName(planned) + " exited with: "
+            violations.add(processName(planned) + " exited with: "
                     + supersededExit.join().lastOutput());
         }
         return memberName(planned) + " for " + Formats.seconds(frozenNanos);

@@ -22,10 +22,9 @@ public final class BinlogJars {
         for (String name : NAMES) {
             File[] matches = folder.listFiles((any, file) -> file.startsWith(name) && file.endsWith(".jar"));
             if (matches == null || matches.length != 1) {
-                throw new IllegalArgumentException("--follow requires exactly one " + name
-                        + " jar next to the JDBC driver, in "
-                        + folder + "; put the jars of io.debezium:mysql-binlog-connector-java and its dependency"
-                        + " zstd-jni there");
+                throw new IllegalArgumentException("--follow requires exactly one " + name + " jar in " + folder
+                        + ", next to the JDBC driver; put the jars of io.debezium:mysql-binlog-connector-java and its"
+                        + " dependency zstd-jni there");
             }
             jars.add(matches[0].toPath());
         }

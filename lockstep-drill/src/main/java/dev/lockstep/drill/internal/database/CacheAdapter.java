@@ -84,7 +84,7 @@ interface CacheAdapter {
 
     /** The connection on which the cache resends the invalidations that a Redis failover has lost. */
     default RedisCommands<String, String> redis() throws Exception {
-        throw new UnsupportedOperationException("This cache does not support replaying invalidations");
+        throw new UnsupportedOperationException("This cache adapter does not expose its Redis connection");
     }
 
     /** Why this process's results are inconclusive; null if they are not. */

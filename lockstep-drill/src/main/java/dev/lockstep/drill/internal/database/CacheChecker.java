@@ -135,7 +135,7 @@ final class CacheChecker {
     private String describeCommit(Commit commit) {
         return "had been committed at " + Formats.timestamp(commit.endedNanos())
                 + (promise == Promise.SINCE_NOTIFIED
-                        ? " and the cache invalidated at " + Formats.timestamp(commit.notifiedNanos())
+                        ? ", and the cache had been invalidated at " + Formats.timestamp(commit.notifiedNanos())
                         : "");
     }
 
@@ -183,8 +183,8 @@ final class CacheChecker {
                 violations.add(new Occurrence(
                         read.returnedNanos(),
                         "Row " + read.row() + ": a read returned " + read.version() + " at "
-                                + Formats.timestamp(read.returnedNanos()) + ", which "
-                                + (commitStartNanos == null ? "was never committed" : "was committed later")));
+                                + Formats.timestamp(read.returnedNanos()) + ", but that version "
+                                + (commitStartNanos == null ? "was never committed" : "was not yet committed")));
             }
         }
         return finding(Disagreement.NEVER_COMMITTED, reads.size(), violations);

@@ -181,7 +181,7 @@ final class CacheJudge {
                 .collect(Collectors.toCollection(ArrayList::new));
         if (conditions.stuckWriters() > 0) {
             invalidReasons.add(Formats.count(conditions.stuckWriters(), "writer")
-                    + " did not recover, while each writer without a cache completed "
+                    + " did not recover from a fault in the time that each writer without a cache completed "
                     + WriterRecovery.TIMEOUT_TRANSACTIONS
                     + " transactions");
         }
@@ -206,7 +206,7 @@ final class CacheJudge {
             }
         }
         if (figures.commits() == 0) {
-            inconclusiveReasons.add("No transaction was committed");
+            inconclusiveReasons.add("No transaction was committed, so stale reads could not be checked");
         }
         long failed = history.failures().stream()
                 .filter(failure -> !conditions.isOutage(failure.atNanos()))
@@ -214,15 +214,15 @@ final class CacheJudge {
         long calls = history.reads().size() + figures.commits() + failed;
         if (failed * MIN_CALLS_PER_FAILURE > calls) {
             inconclusiveReasons.add(Formats.number(failed) + " of " + Formats.number(calls)
-                    + " calls failed: the cache may have avoided stale reads by rejecting calls");
+                    + " calls failed, too many to check reliably for stale reads");
         }
         if (figures.hits() >= 0 && figures.hits() < MIN_HIT_RATIO) {
             inconclusiveReasons.add("Redis served only " + Formats.percent(figures.hits())
-                    + " of the reads: the cache may have avoided stale reads by querying the database");
+                    + " of the reads, too few to check reliably for stale reads");
         }
         int unread = ItemTable.ROW_COUNT - history.finalStates().size();
         if (unread > 0) {
-            inconclusiveReasons.add(Formats.count(unread, "row") + " could not be read at the end");
+            inconclusiveReasons.add(Formats.count(unread, "row") + " could not be read for the final check");
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

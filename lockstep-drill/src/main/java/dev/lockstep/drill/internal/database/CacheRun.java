@@ -303,7 +303,7 @@ final class CacheRun {
             boolean replied = waiter.tryAwait(probe::sendHeartbeat, CALL_TIMEOUT);
             invalidationGaps.addAll(probe.gaps());
             if (!replied) {
-                inconclusiveReason = "Pod " + pod + " received no reply from Redis at the end of the drill";
+                inconclusiveReason = "Application process " + pod + " received no reply from Redis at the end of the drill";
                 invalidationGaps.add(new InvalidationGap(
                         0, CacheHistory.NEVER)); // without a reply, it is unknown what a failover has lost
             }
@@ -327,7 +327,7 @@ final class CacheRun {
         if (inconclusiveReason == null
                 && !readers.isEmpty()
                 && finalReader.reads().size() < ItemTable.ROW_COUNT) {
-            inconclusiveReason = "Pod " + pod + " could not read all rows at the end of the drill";
+            inconclusiveReason = "Application process " + pod + " could not read all rows at the end of the drill";
         }
         return new PodHistory(
                 readers.stream().flatMap(reader -> reader.reads().stream()).toList(),

@@ -151,7 +151,7 @@ public final class DatabaseExecution implements AutoCloseable {
             endNanos = servers.nowNanos();
         }
         servers.recover(faultLoop);
-        listener.onPhase("waiting for activity to stop");
+        listener.onPhase("waiting for pending calls to finish");
         pods.finish();
         listener.onPhase("checking results");
         return judge(faultLoop, databaseVersion, faultsEndNanos, endNanos);
@@ -199,7 +199,7 @@ public final class DatabaseExecution implements AutoCloseable {
             if (recovery.hasTimedOut(pods.completedTransactions(baseline))) {
                 stuckWritersByCache[cache] = unrecovered;
             } else if (unrecovered > 0) {
-                inconclusiveReason = "Even the writers without a cache did not recover within "
+                inconclusiveReason = "Cannot measure recovery: even the baseline writers, which use no cache, did not recover within "
                         + Formats.duration(WRITER_RECOVERY_TIMEOUT);
             }
         }
@@ -319,8 +319,8 @@ public final class DatabaseExecution implements AutoCloseable {
         serverDescription.add(1, databaseVersion);
         serverDescription.add("the database has a replica with 2 s of replication lag");
         if (hasOlderRelease) {
-            serverDescription.add("the tables, and Lockstep's caches in pod " + Pods.OLDER_RELEASE_POD
-                    + ", use the older version " + settings.database().olderRelease());
+            serverDescription.add("simulated rolling upgrade: " + settings.database().olderRelease()
+                    + " created the tables and runs in application process " + Pods.OLDER_RELEASE_POD);
         }
         return new DatabaseResult(
                 settings,

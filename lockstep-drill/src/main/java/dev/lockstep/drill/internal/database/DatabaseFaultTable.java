@@ -58,7 +58,7 @@ public final class DatabaseFaultTable {
                 new Row("routed to the former database primary", Target.NONE, (context, pod) -> () -> {});
             case STOP_POD ->
                 new Row(
-                        "stopped",
+                        "paused",
                         Target.POD,
                         (context, pod) -> context.pods().get(pod).freeze());
             case CUT_POD_REDIS ->
@@ -77,13 +77,13 @@ public final class DatabaseFaultTable {
                         "database commits blocked waiting for a replica",
                         context -> context.database().holdCommitsBriefly());
             case KILL_FOLLOWER ->
-                new Row("killed while following the change log", Target.POD, (context, pod) -> {
+                new Row("killed while reading the database's change log", Target.POD, (context, pod) -> {
                     context.pods().killFollower();
                     return () -> {};
                 });
             case CUT_FOLLOWERS ->
                 new Row(
-                        "disconnected from the change log, along with all other pods",
+                        "disconnected from the database's change log, as were all others",
                         Target.POD,
                         (context, pod) -> cut(context.database().logRoutes()));
         };

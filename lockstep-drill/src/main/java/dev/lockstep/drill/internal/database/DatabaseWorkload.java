@@ -68,13 +68,13 @@ final class DatabaseWorkload {
     static List<String> description() {
         return List.of(
                 ItemTable.ROW_COUNT + " rows per cache; half of all reads and writes go to " + HOT_ROWS + " hot rows",
-                PODS + " pods (JVMs); in each pod, every cache has its own client, " + READERS + " readers and "
+                PODS + " application processes (JVMs); in each, every cache has its own client, " + READERS + " readers and "
                         + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
                 "the same writers also run without a cache; writers retry failed transactions",
                 READS_PER_SECOND + " reads per second per reader; 1 in 20 fetches up to " + BULK_READ_ROWS
                         + " rows at once",
                 READ_BURST_FACTOR
-                        + " times as many reads and no writes in one pod while the other is partitioned from Redis",
+                        + " times as many reads and no writes in one process while the other is partitioned from Redis",
                 TRANSACTIONS_PER_SECOND
                         + " transaction per second per writer, taking up to 8 ms (1 in 20 up to 150 ms);"
                         + " 1 in 5 changes several rows, 1 in 50 changes " + LARGE_TRANSACTION_ROWS
@@ -82,9 +82,9 @@ final class DatabaseWorkload {
                 "1 in 5 commits is delayed by up to 8 ms; 1 in 25 writers loses its connection before the commit,"
                         + " and 1 in 25"
                         + " crashes right after it",
-                "1 in 20 loads is delayed by up to 30 ms, and 1 in " + LOADS_PER_SLOW_LOAD + " by 1.1 to 2 s",
+                "1 in 20 database queries after a cache miss is delayed by up to 30 ms, and 1 in " + LOADS_PER_SLOW_LOAD + " by 1.1 to 2 s",
                 DELETIONS_PER_SECOND + " keys per second are deleted by another client",
-                "the load continues for " + STEADY_STATE_DURATION.toSeconds()
+                "the workload continues for " + STEADY_STATE_DURATION.toSeconds()
                         + " s after the last fault; the figures \"without faults\" cover that period");
     }
 

@@ -11,6 +11,7 @@ import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -79,14 +80,15 @@ final class LogFollowingAdapter extends ReadThroughAdapter {
     @Override
     public @Nullable String inconclusiveReason() {
         if (statuses().noneMatch(status -> status.deletedKeys() > 0)) {
-            return "A pod that follows the change log invalidated no keys: "
-                    + statuses().toList();
+            return "Cannot verify --follow: no key was invalidated from the database's change log. Cache status: "
+ + statuses().map(String::valueOf).collect(Collectors.joining("; "));
         }
         List<String> plans = autoCaches.values().stream()
                 .flatMap(cache -> cache.plans().values().stream())
                 .toList();
         return plans.stream().anyMatch(plan -> plan.contains("(id=#key)"))
                 ? null
-                : "No cache with follow=auto tracked individual rows: " + plans;
+                : "Cannot verify follow=auto: no cache was invalidated row by row. Invalidation plans: "
+ + (plans.isEmpty() ? "none" : String.join("; ", plans));
     }
 }

@@ -12,8 +12,8 @@ final class OlderRelease extends URLClassLoader {
         super(Reflection.jarUrls(jar), OlderRelease.class.getClassLoader());
         if (findResource("dev/lockstep/readthrough/CachedDatabase.class") == null) {
             throw new IllegalArgumentException(
-                    jar + " does not contain the database cache; expected the lockstep.jar of a version that"
-                            + " includes it");
+                    "Invalid value for --older-release: " + jar
+ + " is not the lockstep.jar of a version with database caching");
         }
     }
 

@@ -237,12 +237,14 @@ final class Pods implements AutoCloseable {
         }
         long minHits = status(cache).mapToLong(pod -> pod.counts().hits()).min().orElse(0);
         if (minHits < MIN_HITS_PER_POD) {
-            return "Too few reads of one pod were served by Redis: " + minHits + ", but " + MIN_HITS_PER_POD
+            return "Too few cache hits in one application process: " + minHits + ", but " + MIN_HITS_PER_POD
                     + " are required";
         }
         CacheAdapter.Counts counts = counts(cache);
         if (!caches.get(cache).isControl() && (counts.nearHits() == 0 || counts.refreshes() == 0)) {
-            return "No read was served by a near cache, or no value was refreshed";
+            return counts.nearHits() == 0
+                    ? "Cannot check the near cache: it served no reads"
+                    : "Cannot check refresh-ahead: no value was refreshed";
         }
         return null;
     }

@@ -33,6 +33,6 @@ record RowVersion(long number, long writer) implements Serializable {
 
     @Override
     public String toString() {
-        return equals(NONE) ? "nothing" : "version " + number + " of transaction " + writer;
+        return equals(NONE) ? "nothing" : "version " + number + " (transaction " + writer + ")";
     }
 }

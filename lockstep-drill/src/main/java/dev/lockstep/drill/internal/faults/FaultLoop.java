@@ -167,9 +167,8 @@ public final class FaultLoop {
             // Time spent waiting for calls does not count toward the timeout, so it restarts the timer.
             blockedSinceNanos = blockedSinceNanos < 0 || awaitsCalls ? nowNanos : blockedSinceNanos;
             if (nowNanos > blockedSinceNanos + TIMEOUT_NANOS) {
-                abort("The deployment was still unhealthy " + Formats.timestamp(nowNanos - blockedSinceNanos)
-                        + " after the fault " + step.fault().kind().id() + " was due to start: "
-                        + poller.unhealthyReason());
+                abort("Cannot inject the fault " + step.fault().kind().id() + ", because the deployment was still unhealthy after "
+ + Formats.timestamp(nowNanos - blockedSinceNanos) + ": " + poller.unhealthyReason());
             }
             return;
         }
@@ -250,7 +249,7 @@ public final class FaultLoop {
         fault.callCountAtHealing = callCount.getAsLong();
         Throwable failure = fault.run.failure();
         if (failure != null) {
-            abort("The fault \"" + describe(fault) + "\" failed: " + failure.getMessage());
+            abort("Cannot inject the fault \"" + describe(fault) + "\": " + failure.getMessage());
         }
     }
 
@@ -261,7 +260,7 @@ public final class FaultLoop {
                 iterator.remove();
                 settledWindows.add(
                         window(fault, context.nanoClock().getAsLong())); // a restart may have delayed this tick
-                progressLog.accept("recovered (" + describe(fault) + ")");
+                progressLog.accept(describeEnd(fault));
             }
         }
     }
@@ -279,6 +278,19 @@ public final class FaultLoop {
 
     private static String describe(ActiveFault fault) {
         return window(fault, fault.startNanos).text();
+    }
+
+    /** Such as {@code node-2: recovered}. */
+    private static String describeEnd(ActiveFault fault) {
+        String target = fault.run.targetName().replaceFirst(" \\(\\d+ ms\\)$", "");
+        String outcome = switch (fault.run.fault().kind()) {
+            case ADD_REPLICA -> "in sync";
+            case REMOVE_REPLICA -> "its replacement is in sync";
+            case SWITCHOVER, PROMOTE_REPLICA -> "promotion complete";
+            case MOVE_SLOTS, ATOMIC_MOVE, CANCELLED_MOVE -> "migration ended";
+            default -> "recovered";
+        };
+        return target + ": " + outcome;
     }
 
     private void abort(String reason) {

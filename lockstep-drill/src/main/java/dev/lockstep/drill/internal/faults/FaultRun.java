@@ -46,7 +46,7 @@ final class FaultRun {
             run.healAction = fault.definition().action().inject(run);
         } else {
             run.backgroundTask =
-                    CompletableFuture.failedFuture(new IllegalStateException("No server is eligible for this fault"));
+                    CompletableFuture.failedFuture(new IllegalStateException("No running server has the role that this fault targets"));
         }
         return run;
     }

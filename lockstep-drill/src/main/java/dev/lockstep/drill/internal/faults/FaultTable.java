@@ -261,7 +261,7 @@ public final class FaultTable {
 
     private static Runnable freezeApplication(FaultRun run) {
         LocalProcess application = Objects.requireNonNull(
-                run.context().application(), "The application does not run in a separate process");
+                run.context().application(), "Cannot pause the application: it does not run in a separate process");
         run.setTargetName("the application");
         application.pause();
         return application::resume;

@@ -31,7 +31,7 @@ public record GuardScript(@Nullable Path serverBin, String password) {
                 .filter(Files::isExecutable)
                 .findFirst()
                 .orElseThrow(
-                        () -> new IllegalArgumentException("guarded-empty-primary requires redis-cli or valkey-cli,"
+                        () -> new IllegalArgumentException("The fault guarded-empty-primary requires redis-cli or valkey-cli,"
                                 + " but neither is on the PATH or next to --server-bin; install redis-tools"));
     }
 
@@ -49,7 +49,7 @@ public record GuardScript(@Nullable Path serverBin, String password) {
         try {
             server.restartEmpty(run(options));
         } catch (IOException e) {
-            throw new UncheckedIOException("Cannot run the guard script: " + e.getMessage(), e);
+            throw new UncheckedIOException("Cannot run guard.sh: " + e.getMessage(), e);
         }
     }
 
@@ -75,7 +75,7 @@ public record GuardScript(@Nullable Path serverBin, String password) {
             String arguments = new String(guard.getInputStream().readAllBytes(), UTF_8).strip();
             int code = guard.onExit().join().exitValue();
             if (code != 0) {
-                throw new IllegalStateException("The guard script exited with code " + code + ": " + stderr);
+                throw new IllegalStateException("guard.sh exited with code " + code + ": " + stderr);
             }
             return arguments.isEmpty() ? List.of() : List.of(arguments.split(" ", -1));
         } finally {

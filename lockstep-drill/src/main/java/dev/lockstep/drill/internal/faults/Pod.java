@@ -62,7 +62,7 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
             taskStream = new ObjectOutputStream(process.input());
         } catch (IOException e) {
             process.close();
-            throw new UncheckedIOException("Cannot start a pod (application process)", e);
+            throw new UncheckedIOException("Cannot start an application process for the drill", e);
         }
         Daemons.start("drill-pod" + number, this::readMessages);
     }
@@ -108,7 +108,8 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
 
     private void onTerminated(Throwable cause) {
         terminated.complete(new PodMain.Reply(
-                null, "Pod " + number + " has exited or sent an invalid reply (" + cause + "). See its output above"));
+                null, "Application process " + number + " exited or sent an invalid reply (" + cause
+ + "). See its output above"));
     }
 
     public int number() {
@@ -152,7 +153,7 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
         } catch (ExecutionException e) {
             throw e.getCause() instanceof IllegalStateException cause ? cause : new IllegalStateException(e);
         } catch (TimeoutException e) {
-            throw new IllegalStateException("A pod did not reply within " + Formats.duration(TASK_TIMEOUT), e);
+            throw new IllegalStateException("An application process did not reply within " + Formats.duration(TASK_TIMEOUT), e);
         }
     }
 

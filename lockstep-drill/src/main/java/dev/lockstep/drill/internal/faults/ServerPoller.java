@@ -199,8 +199,8 @@ public final class ServerPoller implements AutoCloseable {
         ClusterView view = clusterViews.get(node);
         return view == null
                 ? node
-                : node + " (" + view.nodeCount() + " nodes, slot owners on ports " + view.ownerPorts() + ", "
-                        + view.problems() + ")";
+                : node + " (" + view.nodeCount() + " nodes, slot owners on ports " + view.ownerPorts()
+                        + (view.problems().isEmpty() ? "" : ", " + view.problems()) + ")";
     }
 
     /** Why the deployment has not recovered, in a few words. */
@@ -217,7 +217,7 @@ public final class ServerPoller implements AutoCloseable {
                 .toList();
         List<String> strays = observed.strayReplicas();
         return "primaries: " + String.join(", ", observed.primaries()) + "; replicas in sync: "
-                + String.join(", ", replicas)
+                + (replicas.isEmpty() ? "none" : String.join(", ", replicas))
                 + (strays.isEmpty() ? "" : "; replicas of the wrong shard: " + String.join(", ", strays));
     }
 

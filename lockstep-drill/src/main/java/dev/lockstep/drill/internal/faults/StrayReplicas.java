@@ -37,7 +37,7 @@ final class StrayReplicas {
         try {
             deployment.server(stray).command("CLUSTER", "REPLICATE", primaryId);
             reassigned.add(stray);
-            progress.accept(observed.label(stray) + ": was replicating another shard, reattached to its own");
+            progress.accept(observed.label(stray) + ": reattached to its own shard after replicating from another");
         } catch (LocalRedisException e) {
             // The node is down, or does not know that primary yet. The next tick tries again.
         }

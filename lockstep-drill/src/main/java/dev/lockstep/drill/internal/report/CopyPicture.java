@@ -68,7 +68,7 @@ public final class CopyPicture {
     private void drawFaults() {
         for (int i = 0; i < result.struck().size(); i++) {
             CopyResult.Struck injected = result.struck().get(i);
-            svg.add("<g><title>%s: %s</title>", injected.fault().id(), injected.victim());
+            svg.add("<g><title>%s: %s</title>", injected.fault().id(), injected.victimLabel());
             axis.drawFault(FAULT_BANDS_TOP, injected.fromNanos(), injected.healedNanos(), injected.wholeNanos());
             axis.drawBadge(axis.x(injected.fromNanos()), i + 1);
             svg.add("</g>");

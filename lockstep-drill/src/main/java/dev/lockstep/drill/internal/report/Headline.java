@@ -16,7 +16,7 @@ import java.util.List;
 public final class Headline {
     public static final String EMPTY_PRIMARY_NOTE =
             "The primary restarted empty, and its replicas resynced from it. No client can prevent this;"
-                    + " the guard script can (docs/guard.md).";
+                    + " start the servers through guard.sh (docs/guard.md).";
 
     private Headline() {}
 

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 
 class AvailabilityCheckerTest {
 
-    private static final String WRONG = "the wrong value null";
+    private static final String WRONG = "unexpected value null";
     private static final FaultWindow KILL = fault(FaultKind.KILL_PRIMARY, 1_000, 5_000);
 
     private static FaultWindow fault(FaultKind kind, long from, long healed) {

@@ -83,7 +83,7 @@ class ClientJudgeTest {
     @Test
     void isUnknownIfNoReplicaServedARead() {
         assertThat(verdict(healthy(200), 0, null).reasons())
-                .containsExactly("No read was served by a replica, although one was up");
+                .containsExactly("Cannot check replica reads: no read was served by a replica, although one was up");
     }
 
     @Test

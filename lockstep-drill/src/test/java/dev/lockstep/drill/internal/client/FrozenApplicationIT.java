@@ -107,7 +107,7 @@ class FrozenApplicationIT {
     void aDrillWhoseApplicationDiesHasNoVerdict() {
         Drill drill = inThePause(() -> application().orElseThrow().destroyForcibly());
 
-        assertThatThrownBy(drill::run).hasMessageStartingWith("Pod 1 has exited");
+        assertThatThrownBy(drill::run).hasMessageStartingWith("Application process 1 exited");
     }
 
     private static Drill inThePause(Runnable action) {

@@ -167,7 +167,7 @@ class UnkeptPromisesTest {
                 story.failovers(),
                 story.nodes(),
                 List.of(client, story.clients().get(1)));
-        String sentence = "Not checked, because the endpoint is a proxy: " + DURABLE_WRITES.description();
+        String sentence = "Not checked: " + DURABLE_WRITES.description() + ", because the endpoint is a proxy";
 
         assertThat(VerdictTable.text(result))
                 .contains(sentence)

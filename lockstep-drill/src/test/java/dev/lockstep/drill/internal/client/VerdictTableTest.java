@@ -32,7 +32,7 @@ class VerdictTableTest {
         assertThat(rows)
                 .extracting(VerdictTable.Row::title)
                 .contains(
-                        "read-your-writes violation", "applied twice", "acknowledged INCR/RPUSH lost", "failed calls");
+                        "read-your-writes violation", "applied twice", "lost INCR/RPUSH writes", "failed calls");
         assertThat(rows).allSatisfy(row -> assertThat(row.cells()).hasSize(2));
     }
 

@@ -49,7 +49,8 @@ class CopyChecksTest {
                 .isEqualTo("is a list in the source but a set in the target");
         assertThat(CopyChecks.differences(SOURCE, with("list:2", new KeyContent("list", 1_001, List.of("e3"))), 0)
                         .get("list:2"))
-                .startsWith("expires at 1000 in the source but at 1001 in the target");
+                .isEqualTo("expires at 1970-01-01T00:00:01Z in the source but expires at 1970-01-01T00:00:01.001Z"
+                        + " in the target");
         assertThat(CopyChecks.differences(SOURCE, with("list:1", new KeyContent("list", -1, List.of("e2"))), 0)
                         .get("list:1"))
                 .isEqualTo(

@@ -178,7 +178,7 @@ class CopyPlanTest {
                 .isThrownBy(() -> CopyDrillSettings.random(1)
                         .withFaults(EnumSet.of(CopyFault.MOVE_TARGET_SLOTS))
                         .between(null, STANDALONE))
-                .withMessage("move-target-slots cannot be applied to a copy from anything to standalone");
+                .withMessage("The fault move-target-slots is not supported for a sync from any topology to standalone");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> CopyFault.parse("kill-copier,earthquake"))
                 .withMessageContaining(

@@ -57,10 +57,10 @@ class KeywiseDrillTest {
         CopyDrillSettings usual = CopyDrillSettings.random(1);
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> usual.between(CLUSTER, null).withoutPsync(Changes.NONE))
-                .withMessageContaining("remove the conflicting options");
+                .withMessageContaining("--without-psync cannot be combined with --source");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> usual.withoutPsync(Changes.NONE).withFaults(EnumSet.of(CopyFault.KILL_COPIER)))
-                .withMessageContaining("remove the conflicting options");
+                .withMessageContaining("cannot be combined with --source, --target or --faults");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> usual.withFaults(EnumSet.of(CopyFault.BREAK_FEED)))
                 .withMessageContaining("got break-feed");
@@ -103,7 +103,7 @@ class KeywiseDrillTest {
     @Test
     void aValueMayGoBackOnlyInADrillWithAFailover() {
         assertThat(wrong(true, "101 101", "1 1")).isEmpty();
-        assertThat(wrong(false, "101 101", "", "1 1")).containsExactly("witness:1 regressed from write 101 to write 1");
+        assertThat(wrong(false, "101 101", "", "1 1")).containsExactly("witness:1 in the target went back from version 101 to version 1");
     }
 
     @Test

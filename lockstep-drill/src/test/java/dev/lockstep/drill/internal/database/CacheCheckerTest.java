@@ -225,7 +225,7 @@ class CacheCheckerTest {
                         .found())
                 .extracting(Disagreement.Occurrence::evidence)
                 .containsExactly(
-                        "Row 0: a read from 0.100 s to 0.110 s returned version 1 of transaction 0; version 2 of"
-                                + " transaction 2 had been committed at 0.020 s");
+                        "Row 0: a read from 0.100 s to 0.110 s returned version 1 (transaction 0); version 2"
+                                + " (transaction 2) had been committed at 0.020 s");
     }
 }

@@ -128,8 +128,8 @@ class CacheJudgeTest {
         assertThat(judgedWith(story(), ReplicaReadExemption.NO_POD, 1).verdict())
                 .isEqualTo(new Verdict(
                         Verdict.Kind.INVALID,
-                        List.of("1 writer did not recover, while each writer without a cache completed 30"
-                                + " transactions")));
+                        List.of("1 writer did not recover from a fault in the time that each writer without a cache"
+                                + " completed 30 transactions")));
     }
 
     @Test
@@ -176,7 +176,7 @@ class CacheJudgeTest {
         }
 
         assertThat(judged(story, 1, null).verdict().reasons())
-                .containsExactly("30 of 2,031 calls failed: the cache may have avoided stale reads by rejecting calls");
+                .containsExactly("30 of 2,031 calls failed, too many to check reliably for stale reads");
     }
 
     @Test
@@ -188,8 +188,7 @@ class CacheJudgeTest {
 
         assertThat(judged(story, 1, null).verdict().reasons())
                 .containsExactly(
-                        "Redis served only 10.0% of the reads: the cache may have avoided stale reads by querying"
-                                + " the database");
+                        "Redis served only 10.0% of the reads, too few to check reliably for stale reads");
     }
 
     @Test
@@ -200,6 +199,6 @@ class CacheJudgeTest {
                 .forEach(read -> story.read(read.version(), read.invokedNanos() / MILLI, read.returnedNanos() / MILLI));
 
         assertThat(judged(story.commit(2, 40, 45, 45), 1, null).verdict().reasons())
-                .containsExactly("40 rows could not be read at the end");
+                .containsExactly("40 rows could not be read for the final check");
     }
 }

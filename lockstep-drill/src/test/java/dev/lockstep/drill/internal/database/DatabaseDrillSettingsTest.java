@@ -98,7 +98,7 @@ class DatabaseDrillSettingsTest {
         }
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> DatabaseSetup.USUAL.withFaults(Set.of(DatabaseFault.CUT_FOLLOWERS)))
-                .withMessageContaining("add --follow");
+                .withMessageContaining("require --follow");
     }
 
     @Test
@@ -108,7 +108,7 @@ class DatabaseDrillSettingsTest {
 
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> new DatabaseSetup(Set.of(), folder, driver, null, null, false, true))
-                .withMessageContaining("requires exactly one zstd-jni jar next to the JDBC driver");
+                .withMessageContaining("requires exactly one zstd-jni jar in " + folder + ", next to the JDBC driver");
         Path zstd = Files.createFile(folder.resolve("zstd-jni.jar"));
         assertThat(BinlogJars.findNextTo(driver)).containsExactly(binlog, zstd);
     }

@@ -94,8 +94,8 @@ class DatabaseReportTest {
         assertThat(text.lines().filter(line -> line.startsWith("    Row 0"))).hasSize(10);
         assertThat(text)
                 .contains(
-                        "    Row 0: a read from 6.000 s to 6.001 s returned version 1 of transaction 0; version 2"
-                                + " of transaction 2"
+                        "    Row 0: a read from 6.000 s to 6.001 s returned version 1 (transaction 0); version 2"
+                                + " (transaction 2)"
                                 + " had been committed at 0.045 s; read by ann; bob loaded it from a replica\n",
                         "; the invalidations lost in the last failover had been replayed by 5.000 s\n");
     }
@@ -128,7 +128,7 @@ class DatabaseReportTest {
         assertThat(List.of(result.text(), DatabaseReport.html(result)))
                 .allSatisfy(text -> assertThat(text)
                         .contains(
-                                "pod 2: stopped from 1.000 s to 3.000 s",
+                                "application process 2: paused from 1.000 s to 3.000 s",
                                 "extra writer recovery time vs. no cache",
                                 "stale, but exempt"));
     }

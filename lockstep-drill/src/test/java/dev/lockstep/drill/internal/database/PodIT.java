@@ -33,8 +33,8 @@ class PodIT {
                 return true;
             };
 
-            assertThatThrownBy(pod.submit(fatal)::join).hasMessageContaining("Pod 2 has exited");
-            assertThatThrownBy(pod::status).hasMessageContaining("Pod 2 has exited");
+            assertThatThrownBy(pod.submit(fatal)::join).hasMessageContaining("Application process 2 exited");
+            assertThatThrownBy(pod::status).hasMessageContaining("Application process 2 exited");
         }
     }
 }

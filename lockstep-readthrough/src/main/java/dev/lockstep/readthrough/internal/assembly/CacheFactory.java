@@ -210,7 +210,7 @@ public final class CacheFactory {
             return supervisor.add(cache);
         }
         cache.onFollowerStopped(
-                "H2 has no change log. For tests that need one, start PostgreSQL with lockstep-local-database");
+                "H2 has no change log. To test change log invalidation, start PostgreSQL with lockstep-local-database");
         return cache;
     }
 
@@ -258,7 +258,8 @@ public final class CacheFactory {
     private static <K, V> Loader<K, V> failingLoader(String name) {
         return (connection, key) -> {
             throw new IllegalStateException(
-                    "The cache " + name + " has no loader. Use lookUp(key), then load and fill in the missing values");
+                    "The cache " + name + " has no loader. Call lookUp(key) instead, and on a miss load the value and"
+                            + " pass it to Lookup.fill");
         };
     }
 

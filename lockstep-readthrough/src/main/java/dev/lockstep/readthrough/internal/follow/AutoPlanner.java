@@ -117,18 +117,20 @@ final class AutoPlanner implements Planner {
             }
             if (plan.terms().size() > loggedTermCount) {
                 loggedTermCount = plan.terms().size();
-                log.info("The {} {}", subjectOf(method), describe());
+                log.info("Invalidation of the {}: {}", subjectOf(method), describe());
             }
         }
 
         String describe() {
             String tables = plan.describe(argumentCount, tokens);
-            String bounded = "expires within the staleness bound"
-                    + (problem == null ? " in another process" : ", since a load " + problem);
+            String bounded = "uses a short TTL"
+                    + (problem == null
+                            ? " because another process cannot track its queries"
+                            : " because the" + " loader " + problem);
             if (!plan.terms().contains(Term.of(Dependency.BOUND))) {
                 return "follows " + tables;
             }
-            return tables.isEmpty() ? bounded : "follows " + tables + ", and " + bounded;
+            return tables.isEmpty() ? bounded : "follows " + tables + ", and also " + bounded;
         }
     }
 
@@ -292,7 +294,7 @@ final class AutoPlanner implements Planner {
                     .toList();
             if (!unreported.isEmpty()) {
                 log.warn(
-                        "Values of the {} expire within the staleness bound, since a load {}",
+                        "The {} falls back to a short TTL instead of invalidation, because its loader {}",
                         subjectOf(method),
                         join(unreported));
             }

@@ -70,8 +70,8 @@ public final class ChangeLogSettings {
         List<Rule> selected = Rule.parseTables(text);
         if (areTablesInUse && !selected.equals(tables)) {
             throw new IllegalStateException(
-                    "A cache with follow=auto already exists. Set the followed tables before creating the first"
-                            + " such cache");
+                    "Cannot change the followed tables: a cache with follow=auto already exists. Call followTables"
+                            + " before creating the first such cache");
         }
         tables = selected;
     }

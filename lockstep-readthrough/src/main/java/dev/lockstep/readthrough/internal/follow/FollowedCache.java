@@ -198,14 +198,14 @@ public final class FollowedCache {
         // Clears by a table(*) rule are routine, and are not logged. A missing proof and DDL are always logged, other
         // causes once.
         if (cause != ClearCause.TABLE && (count == 1 || cause == ClearCause.NO_PROOF || cause == ClearCause.DDL)) {
-            log.info("The cache {} was cleared by {}", name(), lastClear);
+            log.info("Cleared all entries of the cache {}; cause: {}", name(), lastClear);
         }
     }
 
     synchronized void onFollowing() {
         isFollower = true;
         if (lastFailure != null) {
-            log.info("This process has resumed following the change log for the cache {}", name());
+            log.info("Resumed reading the database change log for the cache {}", name());
         }
         lastFailure = null;
     }
@@ -215,7 +215,7 @@ public final class FollowedCache {
         isFollower = false;
         if (failure != null && !failure.equals(lastFailure)) {
             log.warn(
-                    "This process cannot follow the change log for the cache {}. Unless another process does,"
+                    "This process cannot follow the database change log for the cache {}. Unless another process does,"
                             + " cached values expire after {} ms. {}",
                     name(),
                     bound.toMillis(),
@@ -226,7 +226,7 @@ public final class FollowedCache {
 
     /** Records that Redis rejected a follower's command. The status shows it for a while. */
     synchronized void onRedisError(String message) {
-        redisError = "Redis returned:" + message;
+        redisError = "Redis rejected a command of the change log follower: " + message.strip();
         redisErrorAtNanos = nanoClock.getAsLong();
     }
 
@@ -249,7 +249,7 @@ public final class FollowedCache {
             isProven = true;
         } else if (isProven && queriedAtNanos - provenAtNanos >= TimeUnit.MILLISECONDS.toNanos(generationTtlMillis())) {
             isProven = false;
-            onCleared(ClearCause.NO_PROOF, "no change log follower has kept up");
+            onCleared(ClearCause.NO_PROOF, "no process has kept up with the database change log");
         }
     }
 

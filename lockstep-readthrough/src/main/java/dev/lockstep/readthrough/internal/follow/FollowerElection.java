@@ -55,7 +55,7 @@ final class FollowerElection {
         for (int index = 0; index < MAX_FOLLOWERS && heldKey == null; index++) {
             if (Boolean.TRUE.equals(scripts.acquireOrRenew(prefix + index, holderId, KEY_TTL_MILLIS))) {
                 heldKey = prefix + index;
-                log.debug("Acquired the follower lease {}", heldKey);
+                log.debug("Elected to read the database change log (lock key {})", heldKey);
                 renewedAtNanos = nowNanos;
             }
         }
@@ -67,7 +67,7 @@ final class FollowerElection {
         String key = heldKey;
         heldKey = null;
         if (key != null) {
-            log.debug("Releasing the follower lease {}", key);
+            log.debug("Releasing the lock key {}, so that another process can read the database change log", key);
         }
         return key == null ? CompletableFuture.completedFuture(true) : entries.compareAndDelete(key, holderId);
     }

@@ -113,7 +113,7 @@ public final class FollowerSupervisor {
                             : existing.name().equals(cache.name()))) {
                 if (!existing.configDigest.equals(cache.configDigest)) {
                     throw new IllegalArgumentException("The cache " + cache.name() + " already follows "
-                            + existing.rules + ". Use the same rules and staleness bound, or a different cache name");
+                            + existing.rules + ". Use the same rules and maximum staleness, or a different cache name");
                 }
                 return existing;
             }
@@ -136,7 +136,7 @@ public final class FollowerSupervisor {
     /** Checks that the change log is readable, that it belongs to the cache's database, and that Redis permits a follower's commands. */
     private void checkSetUp(FollowedCache cache) throws SQLException {
         String errorPrefix = "The cache " + cache.name() + " cannot follow the database change log"
-                + (cache.isAuto() && !cache.rules.isEmpty() ? " for " + SettingNames.TABLES : "") + ". ";
+                + (cache.isAuto() && !cache.rules.isEmpty() ? " for the tables in " + SettingNames.TABLES : "") + ". ";
         try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules), null)) {
             ChangeLog.CheckResult checked = probeLog.check(
                     warning -> log.warn("The cache {} may have a low hit rate: {}", cache.name(), warning));
@@ -147,7 +147,7 @@ public final class FollowerSupervisor {
                 throw new SQLException("The change log follower's URL points to a different database ("
                         + checked.server() + ") than the cache's ("
                         + dependencies.gate().primaryServer()
-                        + "). Expected the same database on the primary.");
+                        + "). Point it at the same database on the primary.");
             }
             if (cache.isAuto()) {
                 warnOfUnfollowedTables(
@@ -181,13 +181,14 @@ public final class FollowerSupervisor {
     private static void warnOfUnfollowedTables(@Nullable String error, FollowedSchema schema) {
         if (error != null) {
             log.warn(
-                    "follow=auto cannot follow all of {}. Values loaded from unfollowed tables expire within the"
-                            + " staleness bound. {}",
+                    "follow=auto cannot track some tables in {}, so values read from them get a short TTL instead of"
+                            + " invalidation. {}",
                     SettingNames.TABLES,
                     error);
         } else if (schema.relations().stream().allMatch(relation -> relation.table() == null)) {
             log.warn(
-                    "follow=auto follows no table, so all values expire within the staleness bound. {}",
+                    "follow=auto has no tables to track, so all cached values get a short TTL instead of"
+                            + " invalidation. {}",
                     SettingNames.TABLES_ADVICE);
         }
     }

@@ -30,7 +30,8 @@ final class LoadReads {
     private static final int UUID_BYTES = 16;
 
     private static final String SEE_RULES =
-            ". Rewrite it, or list its tables in follow rules instead of using follow=auto";
+            ". Lockstep cannot track changes for such SQL: rewrite it, or list its tables in follow rules instead of"
+                    + " using follow=auto";
 
     /**
      * One read of a table.
@@ -50,7 +51,7 @@ final class LoadReads {
         Optional.ofNullable(statements.incompleteReason()).ifPresent(this::report);
         statements.executions().forEach(execution -> add(execution, "ran a statement that "));
         if (reads.isEmpty() && problems.isEmpty()) {
-            report("ran no query visible to Lockstep. Query the database on the calling thread, using the"
+            report("ran no query that Lockstep could observe. Query the database on the calling thread, using the"
                     + " loader's connection, JdbcTemplate, JPA or MyBatis. If the values do not come from the"
                     + " database, remove the follow setting or set lockstep.cache.NAME.database=none");
         }
@@ -90,7 +91,7 @@ final class LoadReads {
                 // MariaDB and PostgreSQL qualify the tables of a view, and MySQL those of another schema.
                 add(
                         new Execution(view, Map.of(), List.of(relation.schema())),
-                        "read the view " + relation.name() + ", which ");
+                        "read the SQL view " + relation.name() + ", which ");
             }
         }
     }

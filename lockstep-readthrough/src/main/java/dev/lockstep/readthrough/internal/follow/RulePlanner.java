@@ -187,8 +187,10 @@ final class RulePlanner implements Planner {
                     isContradicted = true;
                     warn(
                             assumed.get(0).text(),
-                            "reads rows not covered by " + assumed.get(0).text()
-                                    + ", so any change to that table evicts its values. Use follow=auto, or filter by the rule's columns");
+                            "reads rows not covered by the follow rule "
+                                    + assumed.get(0).text()
+                                    + ", so any change to that table evicts all of its values. Use follow=auto, or"
+                                    + " filter by the rule's columns");
                 }
                 if (chosen.isEmpty() && isComplete && matchOf(fitting, table.get(0), executions) == KeyMatch.CONFIRMS) {
                     chosen = fitting;
@@ -224,7 +226,8 @@ final class RulePlanner implements Planner {
                         warn(
                                 read.table(),
                                 "reads " + read.table()
-                                        + ", which no follow rule covers. If that is a table, its changes evict nothing: add "
+                                        + ", which no follow rule covers. Changes to it may leave stale values in the"
+                                        + " cache. Add the rule "
                                         + read.table() + "(*), or use follow=auto");
                     }
                 }
@@ -259,7 +262,11 @@ final class RulePlanner implements Planner {
 
         private void warn(String subject, String text) {
             if (warned.size() < MAX_WARNINGS && warned.add(List.of(method, subject))) {
-                log.warn("{} of the cache {} {}", method.isEmpty() ? "A load" : method, followed.name(), text);
+                log.warn(
+                        "{} of the cache {} {}",
+                        method.isEmpty() ? "The loader" : "The method " + method,
+                        followed.name(),
+                        text);
             }
         }
     }

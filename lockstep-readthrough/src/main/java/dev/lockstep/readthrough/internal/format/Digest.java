@@ -15,7 +15,7 @@ public final class Digest {
             byte[] sum = MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
             return HexFormat.of().formatHex(sum, 0, 12);
         } catch (NoSuchAlgorithmException e) {
-            throw new AssertionError("Every JVM has SHA-256", e);
+            throw new AssertionError("SHA-256 is not available in this JVM", e);
         }
     }
 }

@@ -60,7 +60,8 @@ public final class Payload {
                 && payload.substring(bodyStart(payload)).equals(encode(value, codec))) {
             return value;
         }
-        throw new IllegalArgumentException("The cached value belongs to a different key or different classes");
+        throw new IllegalArgumentException(
+                "Cannot use the cached value: it was stored for a different key or for" + " different Java classes");
     }
 
     private static String fingerprint(String keyFingerprint, @Nullable Object value) {
@@ -117,7 +118,7 @@ public final class Payload {
             return null;
         }
         if (!payload.startsWith("=", bodyStart)) {
-            throw new IllegalArgumentException("Invalid cache entry: neither a value nor an absence marker");
+            throw new IllegalArgumentException("Corrupt cache entry: expected a value or a null marker");
         }
         return codec.decode(payload.substring(bodyStart + 1).getBytes(StandardCharsets.ISO_8859_1));
     }

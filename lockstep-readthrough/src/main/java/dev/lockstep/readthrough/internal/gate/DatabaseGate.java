@@ -272,7 +272,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             throw new DatabaseException(
                     "This connection points to a different database (" + server + ") than the cache's ("
                             + primaryTracker.primaryServer()
-                            + "), so readers would not see its locks. Roll back, and pass the connection of the"
+                            + "), so the cache cannot be invalidated safely. Roll back, and pass the connection of the"
                             + " transaction that changes the cached rows.");
         }
     }
@@ -332,8 +332,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         return update(snapshot -> {
             GateState closedState = GateDecision.closeSlots(snapshot.state(), slots, uniqueIds.get());
             if (!closedState.equals(snapshot.state()) && !warned.getAndSet(true)) {
-                log.warn("Redis is unreachable or rejects deletions: commits continue without Redis, and reads go to"
-                        + " the database until it recovers");
+                log.warn("Cannot evict cache entries: Redis is unreachable or rejects deletions. Transactions still"
+                        + " commit, and reads go to the database until Redis recovers");
             }
             return closedState;
         });
@@ -456,8 +456,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         if (unsupportedReason != null) {
             // Replies of such an endpoint carry no replication ID that matches the gate, so none is a hit.
             warnings.warnOnce(
-                    "Never-older caches are bypassed: every value is read from the database. {} Make them"
-                            + " soon-equal, or use an endpoint that reports its replication state.",
+                    "Never-older caches are bypassed: every value is read from the database. {} Use the weaker"
+                            + " consistency level soon-equal, or an endpoint that reports its replication state.",
                     Promise.describe(Map.of(Promise.DATABASE_CACHE, unsupportedReason)));
         }
         for (Shard shard : topology.shards()) {
@@ -495,7 +495,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             } catch (SQLException | RuntimeException e) {
                 if (!failed && !shutDown) {
                     log.warn(
-                            "Cannot read the table lockstep_gate, so reads bypass caches that do not have stale-if-error: {}",
+                            "Cannot read the table lockstep_gate; retrying. Until then, caches are bypassed unless"
+                                    + " stale-if-error is set. Cause: {}",
                             e.getMessage());
                     pollFaster(); // the pool may have more connections that are dead, or lead to a demoted primary
                 }
@@ -525,7 +526,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                 update(snapshot -> leases.releaseAll(snapshot.state()));
             } catch (SQLException | RuntimeException e) {
                 log.debug(
-                        "Writers still wait for near caches that no longer exist", e); // until the cache is made again
+                        "Cannot unregister this process's near caches; transactions will keep waiting briefly for them"
+                                + " on each eviction",
+                        e); // until the cache is made again
             }
         }
         dedicatedConnection.close();

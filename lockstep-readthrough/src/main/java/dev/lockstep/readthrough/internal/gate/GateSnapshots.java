@@ -84,7 +84,7 @@ public final class GateSnapshots {
         readerSnapshot = after;
         if (log.isDebugEnabled() && (before == null || !before.state().equals(after.state()))) {
             log.debug(
-                    "Version {} of lockstep_gate is in effect: {}",
+                    "Loaded version {} of the cache state from the table lockstep_gate: {}",
                     version,
                     after.state().serialize());
         }

@@ -112,7 +112,7 @@ public final class OutageDetector implements AutoCloseable {
                 CompletableFuture.supplyAsync(
                         isReachable::getAsBoolean,
                         task -> daemon(task, "lockstep-outage-probe").start()));
-        log.debug("The read of lockstep_gate is overdue; probing the database with a new connection");
+        log.debug("Polling the table lockstep_gate is taking too long; probing the database with a new connection");
         lastProbe = probe;
         return probe;
     }

@@ -56,7 +56,8 @@ final class QueryBatcher<Q, A extends @Nullable Object> {
             throw batch.failure;
         }
         if (!batch.completed) {
-            throw new IllegalStateException("The thread that ran this batched query terminated with an error");
+            throw new IllegalStateException(
+                    "Internal error: the thread running a batched database query terminated" + " without a result");
         }
         return batch.result;
     }

@@ -86,7 +86,7 @@ public enum Dialect {
             throw new DatabaseException(
                     "Unsupported database version: " + product + " " + version + ". Expected " + product + " "
                             + minVersion
-                            + " or newer, whose locks reveal writes in progress. Upgrade the database, or do not use this cache.");
+                            + " or newer. Upgrade the database, or do not use this cache.");
         }
     }
 
@@ -95,7 +95,7 @@ public enum Dialect {
                 .map(dialect -> dialect.product + " " + dialect.minVersion)
                 .collect(Collectors.joining(", "));
         return new DatabaseException("Unsupported database: " + productAndVersion
-                + ". Its locking is not known to prevent stale reads. Expected one of: " + supported
+                + ". Expected one of: " + supported
                 + ", or a newer version. Keep the cached tables in a supported database, or do not use this cache.");
     }
 
@@ -238,7 +238,8 @@ public enum Dialect {
         try (InputStream file = Dialect.class.getResourceAsStream("/" + migrationFile())) {
             if (file == null) {
                 throw new IllegalStateException(migrationFile()
-                        + " is missing from the jar of lockstep-readthrough. Build it with its resources.");
+                        + " is missing from the classpath. If you repackage lockstep-readthrough, include its"
+                        + " resources.");
             }
             return new String(file.readAllBytes(), UTF_8);
         } catch (IOException e) {

@@ -91,8 +91,8 @@ public final class GateTable {
                 && translated.isTableMissing())) {
             aliveTableDeniedIn = serverSession;
             warnings.warnOnce(
-                    "Truncating the table lockstep_alive does not reset the cache, since the database rejects"
-                            + " access to it: {} Drop that table, and reset the cache with: update lockstep_gate set state"
+                    "Cannot access the table lockstep_alive: {} Truncating it will therefore not reset the cache. Drop"
+                            + " that table, and reset the cache with: update lockstep_gate set state"
                             + " = '', version = version + 1",
                     SqlErrors.oneLineMessage(error));
         }
@@ -141,9 +141,7 @@ public final class GateTable {
         try (PreparedStatement statement = connection.prepareStatement(query);
                 ResultSet row = statement.executeQuery()) {
             if (!row.next()) {
-                throw SqlErrors.rowsMissing(
-                        dialect,
-                        "Table lockstep_gate has no row with the id 1. Lockstep's migration inserts this row.");
+                throw SqlErrors.rowsMissing(dialect, "Table lockstep_gate has no row with the id 1.");
             }
             String currentTag = currentServerTag(connection, row.getString(5), row.getString(4));
             if (row.getBoolean(3)) {

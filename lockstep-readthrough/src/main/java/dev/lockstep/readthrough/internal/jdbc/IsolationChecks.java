@@ -13,7 +13,7 @@ public final class IsolationChecks {
     static void requireTransaction(Connection connection) throws SQLException {
         if (connection.getAutoCommit()) {
             throw new DatabaseException(
-                    "This connection is in autocommit mode, so locks would be released after each statement."
+                    "Cache invalidation requires a transaction, but this connection is in autocommit mode."
                             + " Begin a transaction (setAutoCommit(false) or @Transactional), and write and evict inside it.");
         }
     }
@@ -21,8 +21,9 @@ public final class IsolationChecks {
     /** For the cache's own queries, which must see the latest commits and leave no lock behind. */
     static void requireAutocommit(Connection connection) throws SQLException {
         if (!connection.getAutoCommit()) {
-            throw new DatabaseException("This connection is in a transaction, " + isolationName(connection)
-                    + ", which may read from an old snapshot and holds its locks until it ends. Use a separate"
+            throw new DatabaseException("The cache's own queries require autocommit mode, but this connection is in a"
+                    + " transaction ("
+                    + isolationName(connection) + "). Use a separate"
                     + " connection in autocommit mode, outside the application's transactions.");
         }
     }
@@ -41,8 +42,8 @@ public final class IsolationChecks {
     /** For a load whose value will be cached. */
     public static void requireLatestCommitted(Connection connection) throws SQLException {
         if (!readsLatestCommitted(connection)) {
-            throw new DatabaseException("This connection is " + isolationName(connection)
-                    + ": it may read stale or uncommitted data. Cached values must be loaded at READ COMMITTED, or"
+            throw new DatabaseException("This connection's isolation level is " + isolationName(connection)
+                    + ", so it may read stale or uncommitted data. Cached values must be loaded at READ COMMITTED, or"
                     + " at a higher isolation level in autocommit mode. Load on such a connection, or do not cache"
                     + " this value.");
         }
@@ -54,7 +55,7 @@ public final class IsolationChecks {
             case Connection.TRANSACTION_READ_COMMITTED -> "READ COMMITTED";
             case Connection.TRANSACTION_REPEATABLE_READ -> "REPEATABLE READ";
             case Connection.TRANSACTION_SERIALIZABLE -> "SERIALIZABLE";
-            default -> "at a vendor-specific isolation level";
+            default -> "vendor-specific";
         };
     }
 }

@@ -25,8 +25,8 @@ public final class SqlErrors {
             return new DatabaseException(
                     Reason.TABLE_MISSING,
                     "A Lockstep table is missing: " + oneLineMessage(error)
-                            + " Expected it in the connection's default schema. Run the migration for " + dialect
-                            + ", " + dialect.migrationFile() + " in the jar of lockstep-readthrough.",
+                            + " It must be in the connection's default schema. Run the migration for " + dialect
+                            + ", " + dialect.migrationFile() + " from the lockstep-readthrough jar.",
                     error);
         }
         boolean forbidden = switch (dialect) {
@@ -54,8 +54,8 @@ public final class SqlErrors {
     static DatabaseException rowsMissing(Dialect dialect, String seenAndExpected) {
         return new DatabaseException(
                 Reason.TABLE_MISSING,
-                seenAndExpected + " Run the migration for " + dialect + " again, " + dialect.migrationFile()
-                        + " in the jar of lockstep-readthrough: it adds what is missing.");
+                seenAndExpected + " Run the migration for " + dialect + " again to add the missing rows: "
+                        + dialect.migrationFile() + " from the lockstep-readthrough jar.");
     }
 
     /** This connection leads to a copy of the database, which does not see the writers' locks. */
@@ -66,8 +66,7 @@ public final class SqlErrors {
 
     private static String readOnlyMessage(String detail) {
         return "This connection is read-only: " + detail
-                + " Locks and the latest commits are only visible on the primary. Use a read-write connection"
-                + " to the primary.";
+                + " The cache requires a read-write connection to the primary.";
     }
 
     /** In one line, with a full stop. */

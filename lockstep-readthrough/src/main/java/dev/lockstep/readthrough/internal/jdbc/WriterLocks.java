@@ -240,8 +240,6 @@ public final class WriterLocks {
 
     private DatabaseException missingRowsError(String missing) {
         return SqlErrors.rowsMissing(
-                dialect,
-                "Table lockstep_lock is missing " + missing + ". Expected the ids 0 to " + (COUNT - 1)
-                        + ", each of which is a lock.");
+                dialect, "Table lockstep_lock is missing " + missing + ". Expected the ids 0 to " + (COUNT - 1) + ".");
     }
 }

@@ -56,9 +56,9 @@ final class BinlogConnection {
      */
     void open(long replicaServerId, BinlogEventHandler events, ChangeBuffer buffer, LogResources resources)
             throws SQLException, InterruptedException {
-        SQLException failure = new WrongSetUpException("No host of " + login
-                + " serves the binlog of the server that handles its queries. Expected a URL with the"
-                + " primary's host and port, without a proxy.");
+        SQLException failure = new WrongSetUpException("Cannot read the binlog: no host in " + login
+                + " leads to the same server as the SQL connection. Use a URL with the primary's host and port,"
+                + " without a proxy.");
         for (MysqlHost host : MysqlHost.allOf(login.url())) {
             BinaryLogClient client = new BinaryLogClient(
                     host.name(),
@@ -84,8 +84,7 @@ final class BinlogConnection {
                 + (cause instanceof ServerException ? cause.getMessage() : cause);
         if (cause instanceof SSLException) {
             return new SQLInvalidAuthorizationSpecException(
-                    message
-                            + ". Expected a certificate that the trust store or serverSslCert of the URL or the DataSource accepts",
+                    message + ". Check the trust store or serverSslCert setting in the URL or the DataSource",
                     null,
                     cause);
         }

@@ -171,7 +171,8 @@ final class BinlogEventHandler {
                     .find();
             onStatement(query.getSql(), mentionsFollowedSchema ? tableNames : StatementEffect.MATCH_NOTHING);
             if (mentionsFollowedSchema && StatementEffect.mayReplaceView(query.getSql())) {
-                cacheNames.forEach(cache -> buffer.addClear(cache, ClearCause.DDL, "a view may have been replaced"));
+                cacheNames.forEach(cache ->
+                        buffer.addClear(cache, ClearCause.DDL, "a DDL statement may have replaced" + " an SQL view"));
             }
         } else if (type == EventType.PARTIAL_UPDATE_ROWS_EVENT) {
             tablesById
@@ -179,13 +180,13 @@ final class BinlogEventHandler {
                     .forEach(table -> table.dependencies.forEach(dependency -> buffer.addClear(
                             dependency.cache(),
                             ClearCause.NO_KEYS,
-                            "a partial update of JSON, perhaps in " + table.name)));
+                            "the binlog contains a partial JSON update that may affect " + table.name)));
         } else if (type == EventType.XID) {
             tablesById.clear(); // each transaction names its tables again
         } else if (!IGNORED_EVENT_TYPES.contains(type.name())
                 && !EventType.isRowMutation(type)
                 && (event.<EventHeaderV4>getHeader().getFlags() & IGNORABLE_FLAG) == 0) {
-            throw new LogGapException(ClearCause.NO_KEYS, "the binlog contains an event of type " + type);
+            throw new LogGapException(ClearCause.NO_KEYS, "the binlog contains an unsupported event of type " + type);
         }
     }
 
@@ -209,7 +210,7 @@ final class BinlogEventHandler {
                         cache,
                         ClearCause.NO_KEYS,
                         table.getDatabase() + "." + table.getTable()
-                                + " is new, or the follower's user has no access to it");
+                                + " is a new table, or the change log user has no access to it");
             }
         });
     }
@@ -221,11 +222,11 @@ final class BinlogEventHandler {
             String word = StatementEffect.firstWord(sql);
             throw new LogGapException(
                     word.equals("TRUNCATE") ? ClearCause.TRUNCATE : ClearCause.DDL,
-                    word + " mentions a followed table");
+                    word + " statement on a followed table");
         }
         if (effect == StatementEffect.CHANGES_ROWS) {
-            String detail =
-                    "the binlog contains the statement " + StatementEffect.firstWord(sql) + " instead of row events";
+            String detail = "the binlog contains a statement-format " + StatementEffect.firstWord(sql)
+                    + " instead of row" + " events";
             cacheNames.forEach(cache -> buffer.addClear(cache, ClearCause.NO_KEYS, detail));
         }
     }

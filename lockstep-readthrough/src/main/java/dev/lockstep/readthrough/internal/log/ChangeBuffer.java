@@ -70,7 +70,7 @@ public final class ChangeBuffer {
 
     synchronized void addKey(String cache, String key) {
         if (bufferedBytes > MAX_BYTES) {
-            addClear(cache, ClearCause.TOO_MANY_KEYS, "rows changed faster than their keys could be deleted");
+            addClear(cache, ClearCause.TOO_MANY_KEYS, "rows changed faster than their cache entries could be evicted");
         } else if (!batch.clearsByCache.containsKey(cache)
                 && batch.keysByCache
                         .computeIfAbsent(cache, any -> new HashSet<>())

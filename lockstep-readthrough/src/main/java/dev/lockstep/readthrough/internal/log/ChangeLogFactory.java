@@ -84,7 +84,7 @@ public record ChangeLogFactory(
     static ChangeLog.GateReply parseGateRow(Row row) throws SQLException {
         if (row.isTrue(2)) {
             throw new SQLException(
-                    "The change log follower is connected to a replica or a former primary. Expected the primary: "
+                    "The change log follower is connected to a replica or a former primary. Point it at the primary: "
                             + SettingNames.URL_HINT);
         }
         return new ChangeLog.GateReply(row.text(0), row.text(1));

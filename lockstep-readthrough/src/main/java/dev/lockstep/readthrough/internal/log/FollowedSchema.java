@@ -122,7 +122,12 @@ public final class FollowedSchema {
             if (!found.isEmpty()) {
                 return found.size() == 1
                         ? found.get(0)
-                        : new Relation(schema, read.table(), null, null, "differs from another table only in case");
+                        : new Relation(
+                                schema,
+                                read.table(),
+                                null,
+                                null,
+                                "is ambiguous: several table names differ" + " only in letter case");
             }
         }
         // Name the schema only if it may be the reason.

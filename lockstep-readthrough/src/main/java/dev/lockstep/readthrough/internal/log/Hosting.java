@@ -5,7 +5,7 @@ import java.util.Map;
 
 /** Who runs a database server, which decides how its settings are changed. Host names do not tell, since they may be aliases. */
 enum Hosting {
-    SELF_MANAGED("Add this to the server's configuration, under [mysqld], and restart it:"),
+    SELF_MANAGED("Add this to the server's configuration under [mysqld], and restart the server:"),
     RDS("On Amazon RDS, set this in a custom DB parameter group of the instance, and reboot the instance:"),
     AURORA("On Amazon Aurora, set this in a custom DB cluster parameter group, and reboot the writer instance:");
 

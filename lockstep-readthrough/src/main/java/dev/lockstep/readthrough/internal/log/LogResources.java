@@ -62,7 +62,7 @@ final class LogResources implements AutoCloseable {
             }
         }
         close();
-        throw new SQLException("The change log is closed");
+        throw new SQLException("The change log follower has been closed");
     }
 
     static void startReader(Runnable reader) {

@@ -105,7 +105,8 @@ final class MysqlLog implements ChangeLog {
                 .forEach((setting, value) -> {
                     if (hasSetting(setting, value)) {
                         warnings.accept(setting + " is " + value
-                                + ", so the binlog omits the keys of some changes. Each such change clears the cache");
+                                + ", so the binlog omits the keys of some changes. Each such change clears the whole"
+                                + " cache");
                     }
                 });
         return new CheckResult(
@@ -354,7 +355,8 @@ final class MysqlLog implements ChangeLog {
                             + " where id = 2 and not " + factory.gateSql().refusesWritesExpression())
                     == 0) {
                 throw new SQLException(
-                        "The change log follower cannot write its row of lockstep_gate: the server is read-only, or"
+                        "The change log follower cannot update its heartbeat row in lockstep_gate: the server is"
+                                + " read-only, or"
                                 + " the row was deleted");
             }
         }

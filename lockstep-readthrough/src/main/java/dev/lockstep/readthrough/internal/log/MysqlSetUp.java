@@ -45,8 +45,7 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
             }
         }
         if (has("binlog_order_commits", "OFF")) {
-            problems.add(
-                    "binlog_order_commits is OFF, so the change log follower cannot tell when a commit is visible");
+            problems.add("binlog_order_commits is OFF; expected ON, so that commits become visible in binlog order");
             if (hosting.isAmazon()) {
                 problems.addSettings(hosting.settingsHeading, "binlog_order_commits = 1");
             } else {
@@ -54,7 +53,8 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
             }
         }
         if (has("wsrep_on", "ON") && !has("log_slave_updates", "ON")) {
-            problems.add("The binlog does not include changes from the other Galera nodes");
+            problems.add("log_slave_updates is OFF, so the binlog does not include changes from the other Galera"
+                    + " nodes");
             problems.addSettings(hosting.settingsHeading, "log_slave_updates");
         }
     }

@@ -312,7 +312,7 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                 result.problemsOf(rule)
                         .add(
                                 rule,
-                                "refers to " + table + ", which is " + tableRow.text(2)
+                                "refers to " + table + ", which is not an InnoDB table (" + tableRow.text(2) + ")"
                                         + ". List the InnoDB tables that the values come from");
                 return null;
             }
@@ -373,7 +373,7 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                 result.problemsOf(rule)
                         .add(
                                 rule,
-                                "needs the definition of " + child,
+                                "needs permission to read the definition of " + child + ", to check its foreign keys",
                                 "grant select on " + child.quoted() + " to " + account);
                 return;
             }

@@ -158,8 +158,8 @@ public final class MysqlTlsSettings {
         return Stream.of("socketFactory", "tlsSocketType")
                 .filter(plugin -> ofFollower.get(plugin) != null)
                 .findFirst()
-                .map(plugin -> "The connection that reads the binlog does not use the driver's " + plugin
-                        + ". If that protects the pool's connections, also set sslMode and a trust store")
+                .map(plugin -> "The binlog connection ignores the JDBC option " + plugin
+                        + ". If you rely on that option for encryption, also set sslMode and a trust store")
                 .orElse(null);
     }
 

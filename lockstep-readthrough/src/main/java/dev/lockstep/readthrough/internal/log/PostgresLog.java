@@ -158,7 +158,8 @@ final class PostgresLog implements ChangeLog {
                 .text(0);
         if (COUNTS_AS_STANDBY.matcher(names).find()) {
             problems.add("synchronous_standby_names is '" + names
-                    + "', so the change log follower would count as a standby. List your standbys there by their"
+                    + "', so PostgreSQL could treat the change log follower as a synchronous standby. List your"
+                    + " standbys there by their"
                     + " application_name");
         }
     }
@@ -197,7 +198,8 @@ final class PostgresLog implements ChangeLog {
         long startNanos = factory.nanoClock().getAsLong();
         await(() -> streaming || factory.nanoClock().getAsLong() - startNanos > REPORT_WAIT_AFTER_NANOS);
         if (!streaming) {
-            onWaiting.accept("The change log follower's new replication slot is waiting for open write transactions"
+            onWaiting.accept("Cannot read the change log yet: creating the replication slot is waiting for open write"
+                    + " transactions"
                     + describeOldestWriter());
         }
         await(() -> streaming, SLOT_TIMEOUT_NANOS);
@@ -223,8 +225,8 @@ final class PostgresLog implements ChangeLog {
                 throw e;
             }
             throw new SQLException(
-                    "The change log follower's connection does not accept replication commands. Expected an"
-                            + " address without a pooler: " + SettingNames.URL_HINT,
+                    "The change log follower's connection does not accept replication commands. Connect directly to"
+                            + " PostgreSQL, without a pooler: " + SettingNames.URL_HINT,
                     e);
         }
     }
@@ -290,7 +292,7 @@ final class PostgresLog implements ChangeLog {
                     stream.forceUpdateStatus();
                 }
             }
-            buffer.fail(new SQLException("The server ended the replication stream"));
+            buffer.fail(new SQLException("PostgreSQL ended the logical replication stream"));
         } catch (SQLException | RuntimeException | Error e) {
             buffer.fail(e);
         }

@@ -64,11 +64,12 @@ enum PostgresPublication {
     }
 
     void report(SetUpProblems problems) {
-        String wrongOptions =
-                "The publication lockstep does not publish all operations, or publishes via the partition root";
+        String wrongOptions = "The publication lockstep has the wrong options: it must publish all operations, with"
+                + " publish_via_partition_root = false";
         switch (this) {
             case VALID -> {}
-            case MISSING -> problems.add("The database has no publication lockstep", "create publication lockstep");
+            case MISSING ->
+                problems.add("The database has no publication named lockstep", "create publication" + " lockstep");
             case WRONG_OPTIONS ->
                 problems.add(
                         wrongOptions,
@@ -77,9 +78,8 @@ enum PostgresPublication {
             case TO_REPLACE ->
                 problems.add(
                         wrongOptions
-                                + ". It may include tables without a replica identity, which would reject updates if all"
-                                + " operations were published. The SQL below therefore replaces it with a publication of only"
-                                + " the followed tables",
+                                + ". The SQL below recreates it with only the followed tables, because changing its"
+                                + " options could make updates fail on tables without a replica identity",
                         "drop publication lockstep",
                         "create publication lockstep");
         }

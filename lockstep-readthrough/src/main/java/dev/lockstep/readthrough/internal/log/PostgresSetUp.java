@@ -33,13 +33,16 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
             from pg_settings where name = 'wal_level'""");
         if (!settings.text(0).equals("logical")) {
             problems.add("wal_level is " + settings.text(0)
-                    + "; expected logical, which requires a restart of PostgreSQL"
-                    + (settings.isTrue(1) ? ". Change it on the server's command line, which overrides the SQL" : ""));
+                    + "; expected logical. Changing it requires a restart of PostgreSQL"
+                    + (settings.isTrue(1)
+                            ? ". It is set on the server's command line, so change it there: ALTER"
+                                    + " SYSTEM has no effect"
+                            : ""));
             change("wal_level = logical", "rds.logical_replication = 1");
         }
         if (settings.isTrue(2)) {
-            problems.add("max_replication_slots or max_wal_senders is 0; expected capacity for two change log"
-                    + " followers, which requires a restart");
+            problems.add("max_replication_slots or max_wal_senders is 0, but up to two processes need a replication"
+                    + " slot each. Raise both settings, and restart PostgreSQL");
             change("max_replication_slots = 10", "max_replication_slots = 10");
             change("max_wal_senders = 10", "max_wal_senders = 10");
         }
@@ -77,7 +80,7 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
                     grantReplicationSql(role));
         } else if (!TOO_MANY_CONNECTIONS.equals(failure.getSQLState())) { // as when many pods start at once
             problems.add(SetUpProblems.describe(failure)
-                    + ". Expected an address that accepts replication connections, without a pooler: "
+                    + ". Use an address that accepts replication connections, without a pooler: "
                     + SettingNames.URL_HINT);
         }
     }
@@ -93,7 +96,7 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
         }
         if (!role.isTrue(1)) {
             problems.add("The role " + name
-                    + " does not exist. Create it with LOGIN and its password, before you run the SQL");
+                    + " does not exist. Create it with LOGIN and a password before you run the SQL below");
         } else if (!role.isTrue(3)) {
             problems.addSql("grant connect on database " + role.text(5) + " to " + name);
         }
@@ -120,7 +123,8 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
                 address.find() ? address.group() + (address.group().contains(":") ? "/128" : "/32") : "samenet";
         problems.add(SetUpProblems.describe(refusal), "select pg_reload_conf()");
         problems.addSettings(
-                "Add this to pg_hba.conf, above any line that rejects it, and widen the address to all hosts of the application:",
+                "Add this to pg_hba.conf, above any matching reject line, and widen the address to cover all"
+                        + " application hosts:",
                 String.join(
                         " ", own.isTrue(0) ? "hostssl" : "host", role.text(5), role.text(0), clients, "scram-sha-256"));
     }
@@ -129,7 +133,8 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
     void addOwnerNote() throws SQLException {
         if (problems.publishesTables() && Hosting.ofPostgres(queries).isAmazon()) {
             problems.add(
-                    "On Amazon RDS, run the SQL as the master user. It must own the tables, or be a member of their owner");
+                    "On Amazon RDS, run the SQL as the master user. That user must own the tables, or be a member of"
+                            + " the role that owns them");
         }
     }
 

@@ -77,7 +77,7 @@ record PostgresTables(
             publicationState.report(resolver.result.problems);
             if (cache.getValue().isEmpty() && publicationState == PostgresPublication.MISSING) {
                 resolver.result.problems.add(
-                        "follow=auto follows only published tables. " + SettingNames.TABLES_ADVICE);
+                        "follow=auto can only track tables in the publication lockstep. " + SettingNames.TABLES_ADVICE);
             }
             for (Rule rule : cache.getValue()) {
                 resolver.resolve(rule);
@@ -179,8 +179,9 @@ record PostgresTables(
                     result.problems.warn(
                             rule,
                             "needs a replica identity that new partitions of " + table.name()
-                                    + " do not inherit. Set it, and publish the partition, in the migration that creates it. Until"
-                                    + " then values expire within the staleness bound");
+                                    + " do not inherit. When you create a partition, set its replica identity and add"
+                                    + " it to the publication. Until then, cached values get a short TTL instead of"
+                                    + " invalidation");
                 }
                 return;
             }
@@ -189,14 +190,16 @@ record PostgresTables(
                 problems.add(
                         rule,
                         "refers to " + table.name()
-                                + ", which is a view, or a foreign or unlogged table, and so is not in the change log. List"
+                                + ", which is a view, a foreign table or an unlogged table, so its changes are not in"
+                                + " the WAL. List"
                                 + " the ordinary tables that the values come from");
                 return;
             }
             if (table.publishedRows().equals("filtered") && !publication.lacks(table)) {
                 problems.add(
                         rule,
-                        "needs all rows of " + table.name() + ". Remove its filter from the publication lockstep");
+                        "needs all rows of " + table.name() + ". Remove the table's row filter from the publication"
+                                + " lockstep");
             }
             if (checkIdentity(rule, table, columns, problems) && publication.lacks(table)) {
                 problems.addUnpublishedTable(rule, mayPublishWhole(rule, root) ? root.name() : "only " + table.name());
@@ -219,10 +222,10 @@ record PostgresTables(
             if ((table.hasFullIdentity() || table.identityIndexHas(columns)) && !table.hasUnpublishedIdentity()) {
                 return true;
             }
-            String requirement = "needs a replica identity of " + table.name()
+            String requirement = "needs a replica identity on " + table.name()
                     + (columns.isEmpty()
                             ? ""
-                            : " that has the column "
+                            : " that includes the column "
                                     + columns.stream().map(Column::name).collect(Collectors.joining(" and ")));
             if (table.hasUnpublishedIdentity()) {
                 requirement += ", without a generated column. PostgreSQL rejects updates of a published table with the"
@@ -231,20 +234,23 @@ record PostgresTables(
             if (table.hasColumnList()) { // with a full identity, updates would fail
                 problems.add(
                         rule,
-                        requirement + ". A publication has only some of its columns, so choose an index for that");
+                        requirement + ". Use REPLICA IDENTITY USING INDEX: FULL is not possible, because the table is"
+                                + " published with a column list");
                 return false;
             }
             if (!table.hasGeneratedColumns()) {
                 problems.add(rule, requirement, "alter table " + table.name() + " replica identity full");
-                problems.add("From PostgreSQL 18 on, a table with REPLICA IDENTITY FULL rejects updates once it gets a"
-                        + " generated column. A unique index as its identity avoids that");
+                problems.add("Note: from PostgreSQL 18 on, updates fail on a table with REPLICA IDENTITY FULL once a"
+                        + " generated column is added. To avoid that, use a unique index as the replica identity");
                 return true;
             }
             List<String> sql = catalog.identityIndexSql(table, columns, tables.keyColumnsOfAllRules(table));
             if (sql.isEmpty()) {
                 requirement +=
                         ". The table has generated columns, so its identity must be a unique index whose columns are all NOT NULL and not generated"
-                                + (columns.isEmpty() ? "" : ". Or write " + rule.qualifiedTable() + "(*)");
+                                + (columns.isEmpty()
+                                        ? ""
+                                        : ". Alternatively, use the rule " + rule.qualifiedTable() + "(*)");
             }
             problems.add(rule, requirement, sql.toArray(String[]::new));
             return !sql.isEmpty();

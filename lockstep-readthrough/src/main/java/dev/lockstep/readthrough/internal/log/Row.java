@@ -39,7 +39,7 @@ record Row(List<@Nullable String> columns) {
 
     static Row first(List<Row> rows, String sql) throws SQLException {
         if (rows.isEmpty()) {
-            throw new SQLException("No row for: " + sql);
+            throw new SQLException("Query returned no rows: " + sql);
         }
         return rows.get(0);
     }

@@ -18,7 +18,8 @@ record RowInvalidation(String cache, String ruleTable, RowNamer namer, String wi
             buffer.addClear(
                     cache,
                     ClearCause.NO_KEYS,
-                    "a key of " + ruleTable + " may have equivalent spellings that Lockstep cannot enumerate");
+                    "cannot determine the cache keys of a changed row in " + ruleTable
+                            + ", because its key may have other, equivalent spellings");
         } else {
             buffer.addTable(cache, ruleTable);
             names.forEach(name -> buffer.addKey(cache, name));

@@ -64,8 +64,8 @@ final class RuleParser {
         if (rule.variables().contains(SqlIdentifier.WILDCARD)
                 && (!rule.isPattern() || key.toString().equals("*"))) {
             throw new IllegalArgumentException("Invalid follow rule " + rule
-                    + ": * can be part of a key only together with a column, in a rule for a table pattern, where"
-                    + " it stands for the matched name: tenant_*.product(*, id)");
+                    + ": * in a key stands for the name matched by a table pattern, so it requires a pattern and at"
+                    + " least one column, as in tenant_*.product(*, id)");
         }
         return rule;
     }

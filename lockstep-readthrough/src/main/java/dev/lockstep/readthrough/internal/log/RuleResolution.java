@@ -70,12 +70,15 @@ final class RuleResolution {
         problemsOf(rule)
                 .add(
                         rule,
-                        "refers to the unknown column " + missing + ". The table has " + names
+                        "refers to the unknown column " + missing + ". Available columns: " + names
                                 + ". Write columns as in SQL, and fixed text in single quotes");
     }
 
     void warnOfTableWithoutColumn(Rule rule, String table) {
-        problems.warn(rule, "also matches " + table + ", which lacks its columns. Each change there clears the cache");
+        problems.warn(
+                rule,
+                "also matches " + table + ", which does not have the rule's columns. Each change to that"
+                        + " table clears the whole cache");
     }
 
     /**
@@ -111,7 +114,8 @@ final class RuleResolution {
                 problemsOf(rule)
                         .add(
                                 rule,
-                                "uses a column that cannot be a key, since it is generated, and not in the change log. Write "
+                                "uses the generated column " + column.name + ", which is not in the change log. Use"
+                                        + " another column, or the rule "
                                         + rule.qualifiedTable() + "(*)");
                 return KeyKind.OPAQUE;
             }
@@ -121,9 +125,9 @@ final class RuleResolution {
         if (kind == KeyKind.OPAQUE) {
             problems.warn(
                     rule,
-                    "cannot distinguish rows by " + inEachTable.get(0).name + ", which is "
+                    "cannot distinguish rows by " + inEachTable.get(0).name + ", because its type is "
                             + inEachTable.stream().map(Column::type).distinct().collect(Collectors.joining(" and "))
-                            + ". A change evicts the keys of all its values");
+                            + ". A change to one row evicts the entries for all values of that column");
         }
         return kind;
     }

@@ -67,7 +67,7 @@ record ServerCertificateCheck(
             names.add(commonName);
         }
         throw new CertificateException(
-                "The server's certificate is for " + names + ". Expected one for the URL's host, " + host);
+                "The server's certificate is for " + names + ", which does not match the URL's host, " + host);
     }
 
     private static @Nullable String commonName(X509Certificate certificate) throws CertificateException {

@@ -8,7 +8,7 @@ public final class SettingNames {
             "List your tables, or * for all, in " + TABLES + "; the required SQL is then printed at startup";
     public static final String URL_HINT = "see lockstep.follow.url, or CachedDatabase.followAs";
     public static final String LOGIN_HINT =
-            "Check its user and password: lockstep.follow.username and .password, or CachedDatabase.followAs";
+            "Check the credentials in lockstep.follow.username and .password, or CachedDatabase.followAs";
 
     private SettingNames() {}
 }

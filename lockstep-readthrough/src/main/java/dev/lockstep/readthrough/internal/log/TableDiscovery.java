@@ -156,7 +156,7 @@ public final class TableDiscovery {
     private String remedyFor(Entry table) {
         String listIt = "Add " + table.schema() + "." + table.name() + " to " + SettingNames.TABLES;
         if (table.isView()) {
-            return "Follow a table of the view's schema " + table.schema();
+            return "To track this view, add a table of the schema " + table.schema() + " to " + SettingNames.TABLES;
         }
         if (table.isPublished()) {
             return listIt;
@@ -164,7 +164,7 @@ public final class TableDiscovery {
         if (!table.isSafeToPublish() && !table.takesFullIdentity()) {
             return selection.isEmpty()
                     ? SettingNames.TABLES_ADVICE
-                    : listIt + ", and the SQL to publish it safely is printed at the next startup";
+                    : listIt + "; the SQL to publish it safely is then printed at the next startup";
         }
         return (selection.isEmpty() ? "Run: " : listIt + ", and run: ")
                 + (table.isSafeToPublish() ? "" : "alter table " + table.quotedName() + " replica identity full; ")
@@ -184,7 +184,8 @@ public final class TableDiscovery {
                     sql.isEmpty()
                             ? unfollowed(
                                     view,
-                                    "is a view whose definition the follower's user cannot read. Grant it SHOW VIEW")
+                                    "is a view whose definition the change log user cannot read. Grant that user"
+                                            + " SHOW VIEW")
                             : new Relation(
                                     fold(view.schema()), fold(view.name()), null, SqlScanner.scan(sql, isMysql), null));
         }
@@ -207,7 +208,8 @@ public final class TableDiscovery {
         if (table.hasRowPolicy()) {
             return unfollowed(
                     table,
-                    "has row-level security, whose policies may depend on anything. Follow it with an explicit rule");
+                    "has row-level security policies that follow=auto cannot analyze. Use an explicit follow rule for"
+                            + " that table");
         }
         List<KeyColumn> keys = new ArrayList<>();
         for (SqlIdentifier column : columns) {

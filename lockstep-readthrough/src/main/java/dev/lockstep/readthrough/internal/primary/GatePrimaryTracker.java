@@ -92,7 +92,8 @@ public final class GatePrimaryTracker extends PrimaryTracker {
                 }
                 throw new DatabaseException(
                         Reason.REPLICA,
-                        "This connection points to a former primary (" + rowServer + ") that still accepts writes.");
+                        "This connection points to a former primary (" + rowServer
+                                + ") that still accepts writes. Reconnect to the current primary.");
             }
             tagByServer.remove(rowServer);
         }

@@ -137,7 +137,8 @@ public final class PrimaryVerifier {
     private void markReadWriteSplit() {
         if (!readWriteSplit) {
             readWriteSplit = true;
-            log.debug("A proxy splits reads from writes, so each load now runs in a transaction");
+            log.debug("Detected a read/write-splitting database proxy; cache loaders now run in a transaction to reach"
+                    + " the primary");
         }
     }
 
@@ -161,8 +162,9 @@ public final class PrimaryVerifier {
     /** Whether there is no sign that any connection reads from another server. */
     boolean allReadsReachPrimary() {
         if (readWriteSplit) {
-            warnings.warnOnce("A proxy sends reads of this database to replicas, so a value is not cached if Lockstep"
-                    + " cannot see the connection that loaded it. Configure the proxy to send this application's"
+            warnings.warnOnce("A proxy sends reads of this database to replicas, so values are not cached unless"
+                    + " Lockstep can verify that they came from the primary. Configure the proxy to send this"
+                    + " application's"
                     + " reads to the primary, and restart the application");
         }
         return !readWriteSplit && !tracker.areReplicaConnectionsSuspected();

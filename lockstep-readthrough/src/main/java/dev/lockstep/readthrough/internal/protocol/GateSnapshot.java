@@ -143,7 +143,8 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
     long knownSinceNanos(SlotEpoch epoch) {
         Long sinceNanos = firstSeenNanosById.get(epoch.epochId());
         if (sinceNanos == null) {
-            throw new IllegalArgumentException("Unexpected statement for lockstep_gate: " + epoch);
+            throw new IllegalArgumentException(
+                    "Internal error: the current lockstep_gate state does not" + " contain " + epoch);
         }
         return sinceNanos;
     }

@@ -90,8 +90,8 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
             // slot 0.
             if (firstSlot < minFirstSlot || firstSlot > SlotRange.ALL.last() || (minFirstSlot == 0 && firstSlot > 0)) {
                 throw new IllegalArgumentException("Cannot parse lockstep_gate.state at \"" + part
-                        + "\". Set state to '' and increment version: the cache then starts empty and returns no stale"
-                        + " values.");
+                        + "\". To reset the cache safely, run: update lockstep_gate set state = '', version ="
+                        + " version + 1");
             }
             epochs.add(new SlotEpoch(firstSlot, fields[1], fields[2]));
             minFirstSlot = firstSlot + 1;

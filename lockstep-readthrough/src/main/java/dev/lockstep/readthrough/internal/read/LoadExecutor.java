@@ -250,7 +250,8 @@ public final class LoadExecutor<K, V> {
             return query.run(statements.observe(connection));
         } catch (ClassCastException e) {
             // A proxy has only the driver's interfaces. A loader does not write, so it may run again.
-            statements.markIncomplete("cast its connection or statement to a class. Use an interface");
+            statements.markIncomplete("cast its JDBC connection or statement to a driver class, which hides its"
+                    + " queries from Lockstep. Cast to an interface instead");
             return query.run(connection);
         }
     }

@@ -86,7 +86,7 @@ final class NearEntry<V> {
 
             @Override
             public ByteBuffer encodeValue(NearEntry<V> value) {
-                throw new UnsupportedOperationException("This entry is read-only");
+                throw new UnsupportedOperationException("Internal error: near cache entries cannot be encoded");
             }
         };
     }

@@ -76,8 +76,9 @@ final class ReadCostMonitor {
     void onWaitTimeout() {
         if (spec.maxWaitNanos() > 0) {
             warnings.warnOnce(
-                    "A read of the cache {} waited {} ms for another caller's load, and is now loading the value"
-                            + " itself. If loads take longer than that, raise waitForOthers in the CacheSpec. With Spring,"
+                    "A read of the cache {} timed out after {} ms waiting for another caller to load the value, and is"
+                            + " now loading the value itself. If loading usually takes that long, raise waitForOthers"
+                            + " in the CacheSpec. With Spring,"
                             + " no action is needed",
                     keyspace,
                     TimeUnit.NANOSECONDS.toMillis(spec.maxWaitNanos()));

@@ -113,7 +113,7 @@ public final class ReplicaLoadHandler {
                     DatabaseException.Reason.REPLICA,
                     "The connections of the cache " + cacheName + " point to a replica or a former primary ("
                             + origin.server()
-                            + "), which may have stale data. Expected the primary. During a switchover, try again."
+                            + "), which may have stale data. During a switchover, try again."
                             + " Otherwise point the DataSource at the primary, or accept stale values with"
                             + " CacheSpec.replicas(true).");
         }
@@ -148,9 +148,10 @@ public final class ReplicaLoadHandler {
     public void onUncachedReplicaLoad() {
         replicaLoadCount.increment();
         warnings.warnOnce(
-                "A replica or a former primary served a load of the cache {}. The value may be stale; it was"
-                        + " returned but not cached. To avoid this, make the method, its caller's transaction and any"
-                        + " proxy use the primary. The meter lockstep.readthrough.replica.answers counts such loads",
+                "A value for the cache {} was read from a database replica or a former primary. It may be stale, so it"
+                        + " was returned but not cached. To avoid this, make the method, its caller's transaction"
+                        + " and any"
+                        + " proxy use the primary. The meter lockstep.readthrough.replica.answers counts such reads",
                 cacheName);
     }
 }

@@ -68,7 +68,7 @@ public final class UnresponsiveShards {
                 probe(shard, key, attempt + 1);
             } else {
                 skippedShards.remove(shard);
-                log.debug("Reads use the Redis shard {} again", shard);
+                log.debug("Reads no longer bypass the Redis shard {}", shard);
             }
         });
     }

@@ -286,10 +286,10 @@ public final class RedisEntries {
         lastPersistentError.set(error);
         if (loggedErrorCodes.add(errorCode)) {
             log.warn(
-                    "Redis rejected a command of {}, so more reads go to the database: {}{}",
+                    "Redis rejected a command from {}, so reads may fall back to the database: {}{}",
                     description,
                     error,
-                    errorCode.equals("NOPERM") ? ". The user needs +get +set +del +eval" : "");
+                    errorCode.equals("NOPERM") ? ". The Redis user needs +get +set +del +eval" : "");
         }
     }
 }

@@ -73,7 +73,9 @@ final class ObservedConnection implements InvocationHandler {
     public @Nullable Object invoke(Object proxy, Method method, Object @Nullable [] arguments) throws Throwable {
         switch (method.getName()) {
             case "setCatalog", "setSchema" -> logs.forEach(StatementLog::forgetSearchPaths);
-            case "unwrap" -> logs.forEach(log -> log.markIncomplete("unwrapped its connection"));
+            case "unwrap" ->
+                logs.forEach(log -> log.markIncomplete(
+                        "called unwrap() on its JDBC connection, which" + " hides its queries from Lockstep"));
             default -> {}
         }
         Object result = forward(proxy, connection, method, arguments);

@@ -92,7 +92,7 @@ final class SqlLexer {
             return Token.of(Category.NAME, readQuoted(false));
         }
         if (first == '{' || first == (isMysql ? '@' : '$')) {
-            throw new UnsupportedSqlException("has the symbol " + first);
+            throw new UnsupportedSqlException("contains the unsupported character " + first);
         }
         if (isWordPart(first)) {
             return readWordOrNumber(previous);

@@ -49,7 +49,7 @@ public final class SqlScanner {
     private void scanStatement(List<Token> all) throws UnsupportedSqlException {
         List<Token> tokens = at(all, all.size() - 1).is(";") ? all.subList(0, all.size() - 1) : all;
         if (tokens.stream().anyMatch(token -> token.is(";"))) {
-            throw new UnsupportedSqlException("has several statements");
+            throw new UnsupportedSqlException("contains several SQL commands");
         }
         if (at(tokens, 0).isAny(SESSION_COMMANDS)
                 && tokens.stream().noneMatch(token -> token.is("(") || token.is("for"))) {

@@ -160,7 +160,8 @@ public final class Invalidator {
         }
         if (transaction == null && leaseNanos > 0) {
             warnings.warnOnce(
-                    "Each eviction from the cache {} outside of a transaction waits {} ms for near caches, which another application may have."
+                    "Each eviction from the cache {} outside of a transaction waits {} ms for near caches (possibly in"
+                            + " other applications) to drop the key."
                             + " If your code evicts in a loop, put the loop into one transaction, or remove those near caches",
                     keyspace,
                     TimeUnit.NANOSECONDS.toMillis(leaseNanos));
@@ -181,8 +182,9 @@ public final class Invalidator {
         }
         if (suspended) {
             log.info(
-                    "A thread is evicting from the cache {} in a loop without a transaction. Its near caches are"
-                            + " suspended for {} s in all applications, which read from Redis in the meantime",
+                    "A thread is evicting from the cache {} in a loop without a transaction. To speed this up, the"
+                            + " near caches of that cache are suspended for {} s in all applications; reads go to"
+                            + " Redis meanwhile",
                     keyspace,
                     NearLease.SUSPENSION_DURATION.toSeconds());
         }

@@ -135,8 +135,7 @@ class GateTableIT {
         own.setTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
         assertThatThrownBy(() -> gate.read(own))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll(
-                        "REPEATABLE READ", "may read from an old snapshot", "in autocommit mode", "Use");
+                .hasMessageContainingAll("REPEATABLE READ", "is in a transaction", "in autocommit mode", "Use");
         assertThatThrownBy(() -> gate.compareAndSet(own, seen, "open 17")).isInstanceOf(DatabaseException.class);
     }
 
@@ -169,7 +168,8 @@ class GateTableIT {
         }
         assertThatThrownBy(() -> gate.compareAndSet(own, seen, "open 17"))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("is read-only", "only visible on the primary", "Use a read-write connection");
+                .hasMessageContainingAll(
+                        "is read-only", "connection to the primary", "requires a read-write connection");
         assertThat(gate.read(own)).isEqualTo(seen);
     }
 

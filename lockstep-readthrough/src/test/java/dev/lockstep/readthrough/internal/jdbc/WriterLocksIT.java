@@ -126,7 +126,7 @@ class WriterLocksIT {
     void aWriterNeedsATransaction() {
         assertThatThrownBy(() -> locks.acquire(reader, locks(7)))
                 .isInstanceOf(DatabaseException.class)
-                .hasMessageContainingAll("in autocommit", "locks would be released", "Begin a transaction");
+                .hasMessageContainingAll("in autocommit", "requires a transaction", "Begin a transaction");
     }
 
     @Test
@@ -135,7 +135,7 @@ class WriterLocksIT {
         assertThatThrownBy(() -> locks.findFree(writer, locks(7)))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContainingAll(
-                        "in a transaction, REPEATABLE READ", "Use a separate connection in autocommit");
+                        "in a transaction (REPEATABLE READ)", "Use a separate connection in autocommit");
     }
 
     @Test

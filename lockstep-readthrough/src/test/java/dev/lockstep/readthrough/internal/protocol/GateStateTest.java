@@ -62,6 +62,6 @@ class GateStateTest {
     void refusesWhatItCannotRead(String text) {
         assertThatThrownBy(() -> GateState.parse(text))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContaining("Set state to ''");
+                .hasMessageContaining("set state = ''");
     }
 }

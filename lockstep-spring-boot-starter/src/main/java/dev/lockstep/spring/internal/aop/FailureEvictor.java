@@ -61,7 +61,7 @@ public final class FailureEvictor extends CacheAspectSupport {
                 }
             } catch (RuntimeException e) {
                 logger.error(
-                        "Nothing was evicted after " + invocation.getMethod()
+                        "Cannot evict cache entries after " + invocation.getMethod()
                                 + " failed. If its changes are committed, the caches " + operation.getCacheNames()
                                 + " may return stale values until they expire",
                         e);

@@ -58,11 +58,12 @@ public final class InterceptionCheck implements SmartInitializingSingleton, Effe
         if (advisors.intercepts(name) || bean instanceof ScopedObject) {
             return;
         }
-        String finding = "is not intercepted, so the caches " + caches + " may return stale values or stay empty. "
+        String finding = "is not intercepted by Spring's caching proxy, so the caches " + caches + " may return stale"
+                + " values or stay empty. "
                 + (bean instanceof Advised proxy && proxy.isFrozen()
-                        ? "Its proxy is frozen; create it without that setting"
-                        : "Spring creates no cache proxy for an object that is registered as an existing singleton, or"
-                                + " that an ordered BeanPostProcessor or a BeanFactoryPostProcessor needs. Inject it there"
+                        ? "Its proxy is frozen; remove setFrozen(true)"
+                        : "It was registered as an existing singleton, or created early for an ordered"
+                                + " BeanPostProcessor or a BeanFactoryPostProcessor. Inject it into such a processor"
                                 + " through an ObjectProvider or with @Lazy");
         findings.put("bean " + name, finding);
         log.warn("The bean {} {}", name, finding);

@@ -209,8 +209,7 @@ public final class FactoryDeployment {
     /** The TLS context from the options that Spring made of an {@code SslBundle}. */
     private static SSLContext sslContext(SslOptions options, SslVerifyMode verify) {
         if (!ObjectUtils.isEmpty(options.getProtocols()) || !ObjectUtils.isEmpty(options.getCipherSuites())) {
-            log.warn("Lockstep ignores the ciphers and protocols of the SSL bundle, and uses those that"
-                    + " the JVM allows");
+            log.warn("Lockstep ignores the ciphers and protocols of the SSL bundle, and uses the JVM's defaults");
         }
         try {
             SslContextBuilder builder = options.createSslContextBuilder();

@@ -52,7 +52,7 @@ final class RedissonSettings {
         Object target = Objects.requireNonNullElse(AopProxyUtils.getSingletonTarget(factory), factory);
         config = RedissonAccessor.clientOf(target)
                 .flatMap(client -> invokeGetter(client, "getConfig"))
-                .orElseThrow(() -> unsupported("client, which has no configuration"));
+                .orElseThrow(() -> unsupported("settings, because the client does not expose its configuration"));
         // In Redisson's order of precedence.
         serversConfig = Stream.of(
                         "MasterSlaveServers", "SingleServer", "SentinelServers", "ClusterServers", "ReplicatedServers")

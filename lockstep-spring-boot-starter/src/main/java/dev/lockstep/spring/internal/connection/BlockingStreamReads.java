@@ -50,7 +50,7 @@ public final class BlockingStreamReads {
                 || cause instanceof OutcomeUnknownException
                 || cause instanceof RedisCommandTimeoutException;
         if (outage) {
-            log.debug("Blocking stream read timed out", cause);
+            log.debug("A blocking stream read failed or timed out during a Redis outage", cause);
         }
         return outage;
     }

@@ -56,7 +56,8 @@ final class DeferredSubscription extends AbstractSubscription {
             }
         } catch (RedisCommandExecutionException refused) {
             log.error(
-                    "The server rejected the subscription, so no messages are received (channels and patterns: {})",
+                    "Redis rejected the Pub/Sub subscription, so no messages will be received (number of channels and"
+                            + " patterns: {})",
                     subscriptionCount(),
                     refused);
         } catch (RedisException unavailable) {

@@ -28,7 +28,7 @@ public final class LazyClusterFactory implements AutoCloseable {
 
     public synchronized LettuceConnectionFactory get() {
         if (closed) {
-            throw new IllegalStateException("This factory was destroyed, and cannot be used any more");
+            throw new IllegalStateException("The connection factory was destroyed, and cannot be used any more");
         }
         if (clusterFactory == null) {
             RedisClusterConfiguration nodes = new RedisClusterConfiguration();

@@ -68,7 +68,7 @@ public final class PrimaryAwaiter implements AutoCloseable {
                 result.complete(null);
                 return;
             } catch (RedisException e) {
-                log.debug("There is no primary yet", e);
+                log.debug("No Redis primary is available yet; retrying", e);
             } catch (InterruptedException e) {
                 return; // only the JVM's shutdown interrupts this thread
             }

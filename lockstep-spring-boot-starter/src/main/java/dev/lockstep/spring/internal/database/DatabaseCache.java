@@ -141,7 +141,8 @@ public final class DatabaseCache implements Cache {
         if (keyResolver.get().springFormat().isWriterOpaque()) {
             if (group.shouldLog("writer")) {
                 log.warn(
-                        "A call bypasses the cache {}, since its writer does more than GET a key for this caller",
+                        "A call bypasses the cache {}, because its custom RedisCacheWriter does more than a plain GET"
+                                + " for this caller. Set key prefixes and TTLs in the RedisCacheConfiguration instead",
                         name);
             }
             opened.readThrough().recordUncachedLoad();
@@ -324,8 +325,9 @@ public final class DatabaseCache implements Cache {
                 && !TransactionSynchronizationManager.isActualTransactionActive()
                 && group.shouldLog("store " + call.method())) {
             log.warn(
-                    "A @CachePut on the cache {} did not use the database, so its value is not stored, since {}"
-                            + " covers that cache. If its values do not come from the database, set {}.database=none",
+                    "A @CachePut value was not stored in the cache {}: {} makes it a database cache, but the method"
+                            + " did not use the database. If its values do not come from the database, set"
+                            + " {}.database=none",
                     name,
                     group.propertyPrefix(),
                     CacheNames.property("lockstep.cache", name));

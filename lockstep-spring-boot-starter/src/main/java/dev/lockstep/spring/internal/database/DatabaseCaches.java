@@ -63,7 +63,7 @@ public final class DatabaseCaches
     private static final Logger log = LoggerFactory.getLogger(DatabaseCaches.class);
 
     private static final String MIGRATION_ADVICE =
-            " Flyway and Liquibase find the migration on the class path. Or let the application create"
+            " Flyway and Liquibase can load that file from the classpath. Alternatively, let the application create"
                     + " the tables: lockstep.database.create-tables=true";
 
     private final ConfigurableListableBeanFactory beans;
@@ -185,19 +185,17 @@ public final class DatabaseCaches
         properties.cache().forEach((pattern, settings) -> {
             String property = CacheNames.property("lockstep.cache", pattern);
             if (settings.database() == null) {
-                ineffective.put(property, property + ".database is not set, and .follow lists no table");
+                ineffective.put(property, property + ".database is not set, and neither is .follow");
             } else if (settings.database() == Level.PREPARE
                     && !settings.follow().isEmpty()) {
-                ineffective.put(property + ".follow", "the cache is in prepare mode");
+                ineffective.put(property + ".follow", "it does not apply with database=prepare");
             } else if (settings.database() == Level.NONE && !settings.follow().isEmpty()) {
                 ineffective.put(property + ".follow", property + ".database is none");
             }
             if (settings.staleIfError() != null
                     && settings.database() != null
                     && settings.database() != Level.NEVER_OLDER) {
-                ineffective.put(
-                        property + ".stale-if-error",
-                        "it applies only to never-older caches, whose hits depend on the database");
+                ineffective.put(property + ".stale-if-error", "it applies only to caches with database=never-older");
             }
         });
         if (!properties.follow().tables().isEmpty()
@@ -236,7 +234,8 @@ public final class DatabaseCaches
             return spec;
         }
         if (group.opener.level() == Level.SOON_EQUAL) {
-            throw new IllegalStateException(group.mainSetting() + " needs never-older. Remove " + group.levelSetting());
+            throw new IllegalStateException(
+                    group.mainSetting() + " requires database=never-older. Remove " + group.levelSetting());
         }
         try {
             return spec.follow(
@@ -310,8 +309,9 @@ public final class DatabaseCaches
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
                         log.error(
-                                "Older entries of the cache {} were not removed. Restart this process before"
-                                        + " others make the cache never-older",
+                                "Cannot clear old entries from the cache {} at startup, so they may be stale. Restart"
+                                        + " this process before switching any instance from database=prepare to"
+                                        + " never-older",
                                 name,
                                 failure);
                     }
@@ -354,8 +354,9 @@ public final class DatabaseCaches
             }
             if (patternsWithoutAnnotation.contains(group.pattern) && !group.fillsOnPut()) {
                 log.warn(
-                        "{} is set, but no annotation uses that cache. The annotations use {}. Check its spelling,"
-                                + " unless your code or a lazy bean requests it",
+                        "{} is set, but no annotation uses that cache. The annotations use {}. Check the spelling of"
+                                + " the cache name,"
+                                + " unless the cache is only used programmatically or by a lazy bean",
                         group.propertyPrefix(),
                         annotated);
             }

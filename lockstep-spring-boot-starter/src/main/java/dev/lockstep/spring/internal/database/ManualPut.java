@@ -46,8 +46,9 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
             if (load == null || inTransaction || group.source().holdsConnection() || !load.mayFillOnPut()) {
                 if (group.shouldLog("put")) {
                     log.info(
-                            "A Cache.put on the cache {} evicts its key. It stores a value only outside of a"
-                                    + " transaction, after its thread has missed the key and queried the cache's database. For"
+                            "Cache.put on the cache {} evicted the key instead of storing the value. A value is stored"
+                                    + " only outside of a transaction, after the same thread has had a cache miss and"
+                                    + " queried the database. For"
                                     + " values loaded from another service, set {}.fill-on-put=any-load",
                             cache.getName(),
                             group.propertyPrefix());

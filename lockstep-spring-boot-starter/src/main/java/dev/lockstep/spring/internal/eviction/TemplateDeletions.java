@@ -98,9 +98,9 @@ public final class TemplateDeletions implements KeyCommandListener {
     private static void evict(CacheGroup cache, String prefix, @Nullable List<Object> keys, boolean isLookup) {
         if (isLookup && cache.shouldLog("lookup")) {
             log.warn(
-                    "The application looks for Redis keys under {}, but the database cache {} uses different"
-                            + " keys. In case the application intends to delete them, each search clears the cache, and"
-                            + " each EXISTS or EXPIRE evicts its key. If that is frequent, use the Cache API there, or remove {}",
+                    "The application accesses Redis keys under {} directly, but the database cache {} uses different"
+                            + " keys. As a precaution, each KEYS or SCAN clears the cache, and each EXISTS or EXPIRE"
+                            + " evicts its key. If that is frequent, use the Cache API instead, or remove {}",
                     prefix,
                     cache.rootName(),
                     cache.mainSetting());

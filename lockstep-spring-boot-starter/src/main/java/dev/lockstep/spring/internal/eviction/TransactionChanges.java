@@ -169,7 +169,7 @@ public final class TransactionChanges implements TransactionSynchronization {
                 }
             } catch (RuntimeException e) {
                 log.error(
-                        "The eviction after a commit failed: {} may return stale values until they expire",
+                        "Cannot evict cache entries after a commit ({}); they may be stale until they expire",
                         entry.getValue(),
                         e);
             }
@@ -179,8 +179,9 @@ public final class TransactionChanges implements TransactionSynchronization {
                 group.retrier.evict(evictions);
             } else if (isCertain && unpreparedSources.contains(group.source()) && group.shouldLog("late eviction")) {
                 log.warn(
-                        "The cache {} was changed outside of a transaction of its database, so it evicts only after"
-                                + " the commit. If the process crashes in between, the stale value remains until it expires."
+                        "The cache {} was changed outside of a transaction of its database, so the entry is evicted"
+                                + " only after the commit. If the process crashes in between, the stale value remains"
+                                + " until it expires."
                                 + " If the rows are in another DataSource, set {}.data-source",
                         evictions.get(0).cacheName(),
                         group.propertyPrefix());

@@ -64,7 +64,8 @@ public final class CacheOpener {
         }
         if (cache == null) {
             throw new DataAccessResourceFailureException(
-                    "A cache is not open yet: its database was unavailable at startup, and the cache is now"
+                    "The database cache is not initialized yet: its database was unavailable at startup, and the cache"
+                            + " is now"
                             + " waiting for a connection from the pool. Retry the transaction");
         }
         return cache;
@@ -80,14 +81,14 @@ public final class CacheOpener {
     public String describeFollowStatus() {
         OpenCache opened = this.opened;
         if (opened == null && lastFailure instanceof IllegalStateException misconfiguration) {
-            return "not open, so its calls fail: " + misconfiguration.getMessage();
+            return "initialization failed, so cache calls fail: " + misconfiguration.getMessage();
         }
         return opened == null
-                ? "not open, since its database was unavailable"
+                ? "not initialized yet, because the database was unavailable"
                 : opened.readThrough()
                         .followStatus()
                         .map(String::valueOf)
-                        .orElse("does not follow the change log in prepare mode");
+                        .orElse("does not follow the change log with database=prepare");
     }
 
     /** What the values of each method depend on, as far as their loads have shown. */

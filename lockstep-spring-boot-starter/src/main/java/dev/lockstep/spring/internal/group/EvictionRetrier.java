@@ -72,7 +72,9 @@ public final class EvictionRetrier implements AutoCloseable {
                         : List.of(group.rootResolver().evictionOfAllPrefixes()))
                 .forEach(this::defer);
         if (retrying.compareAndSet(false, true)) {
-            log.warn("Evictions from the cache {} are deferred until Redis accepts them", group.pattern);
+            log.warn(
+                    "Cannot evict from the cache {}; retrying in the background until Redis accepts the" + " evictions",
+                    group.pattern);
             scheduleRetry();
         }
     }

@@ -117,9 +117,9 @@ public final class KeyResolver {
         if (group.settings.rollout() && layout == KeyLayout.SHARED && prefix.equals(shared + ":")) {
             log.warn(
                     "With the prefix {}, the database cache {} has the same Redis keys as Spring's own cache."
-                            + " Pods in prepare mode overwrite its entries, and pods without Lockstep or with an earlier"
-                            + " version cannot read them. Set {}.key-layout=separate once all pods run this version with"
-                            + " prepare or rollout=true",
+                            + " Application instances with database=prepare overwrite its entries, and instances with"
+                            + " no or an earlier Lockstep cannot read them. Set {}.key-layout=separate once all"
+                            + " instances run this version with database=prepare or rollout=true",
                     prefix,
                     group.pattern,
                     group.propertyPrefix());
@@ -342,7 +342,8 @@ public final class KeyResolver {
         String variant = serializerSuffix(prefix + text);
         if (!variant.isEmpty() && layout == KeyLayout.SHARED && group.shouldLog("key serializer")) {
             log.info(
-                    "The cache {} has its own key serializer or writer. If that adds a tenant, tenants overwrite"
+                    "The cache {} has a custom key serializer or RedisCacheWriter. If that adds a tenant to the key,"
+                            + " tenants overwrite"
                             + " each other's entries, which lowers the hit rate. In that case, move the cache to"
                             + " {}.key-layout=separate, rolling it out with layout-rollout=true",
                     springFormat.getName(),

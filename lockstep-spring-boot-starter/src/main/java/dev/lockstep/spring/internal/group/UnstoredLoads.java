@@ -30,20 +30,25 @@ public final class UnstoredLoads {
     /** Why a loaded value was not stored. In the texts, {@code %s} stands for the prefix of the cache's properties. */
     public enum Reason {
         TRANSACTION(
-                "they ran in a transaction that may have written, had an older snapshot, was READ UNCOMMITTED, or rolled back."
-                        + " Call the method before the transaction begins. @Transactional(propagation = REQUIRES_NEW) on it works too,"
-                        + " but deadlocks the pool unless that has two more connections than there are such transactions at a time"),
+                "they were read in a transaction that may have written, had an older snapshot, was READ UNCOMMITTED,"
+                        + " or rolled back. Call the method before the transaction begins. Alternatively, use"
+                        + " @Transactional(propagation = REQUIRES_NEW); to avoid a deadlock, the pool then needs two"
+                        + " more connections than there are concurrent transactions"),
         OLD_ENTITY(
-                "they may have used a JPA entity that the request or transaction had loaded before. Pass IDs instead of entities,"
+                "they may come from a JPA entity that the request or transaction had loaded before. Pass IDs instead"
+                        + " of entities,"
                         + " and select the values that the method returns, as in \"select p.price from Product p\" or by a DTO projection"),
-        OTHER_DATABASE("they used a different database than the cache's. If its rows are there, set that DataSource"
+        OTHER_DATABASE("they were read from a different database than the cache's. If the cached rows are in that"
+                + " database, set that DataSource"
                 + " in %s.data-source"),
-        UNOBSERVED("Lockstep could not check their queries. Query the cache's DataSource and its default schema"
+        UNOBSERVED("Lockstep could not observe the queries that loaded them. Query the cache's DataSource and its"
+                + " default schema"
                 + " on the calling thread, using JdbcTemplate, JPA, MyBatis or in a @Transactional method"),
         REPLICA("a replica or a former primary may have served them. Route the method to the primary"),
         NESTED_CACHE(
-                "they used a hit of another cache, whose method may query the database. If it does, make that cache a database cache too."
-                        + " Otherwise move the method to a bean that does not depend on the DataSource");
+                "they depend on a hit in another cache, which may be stale. If that cache holds database rows, make it"
+                        + " a database cache too. Otherwise move its method to a bean that does not depend on the"
+                        + " DataSource");
 
         private final String text;
 
@@ -117,7 +122,7 @@ public final class UnstoredLoads {
             return unstored.stream()
                     .filter(any -> unstored.size() > WINDOW / 2)
                     .max(Comparator.comparingInt(outcome -> Collections.frequency(unstored, outcome)))
-                    .map(usual -> "most of its recent loads were not stored" + explain(usual));
+                    .map(usual -> "most recently loaded values were not stored" + explain(usual));
         }
 
         private String explain(Outcome outcome) {

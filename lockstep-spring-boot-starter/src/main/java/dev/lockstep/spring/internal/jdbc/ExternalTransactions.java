@@ -87,7 +87,8 @@ public final class ExternalTransactions implements AutoCloseable {
                 return false;
             }
             throw new DataAccessResourceFailureException(
-                    "The cache " + eviction.cacheName() + " could not be prepared for the commit. Roll back: "
+                    "Cannot invalidate the cache " + eviction.cacheName() + " before the commit; roll back the"
+                            + " transaction. Cause: "
                             + e.getMessage(),
                     e);
         }
@@ -131,7 +132,10 @@ public final class ExternalTransactions implements AutoCloseable {
                 source.openConnections.add(connection, /* isWatched= */ false, /* isEnlisted= */ true);
             }
         } catch (SQLException | RuntimeException e) {
-            log.debug("The router has no connection for this thread, and so no transaction", e);
+            log.debug(
+                    "The routing DataSource has no connection for this thread; assuming that no transaction is"
+                            + " active",
+                    e);
         }
     }
 

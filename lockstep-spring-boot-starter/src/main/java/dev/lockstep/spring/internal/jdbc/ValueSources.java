@@ -73,7 +73,7 @@ public final class ValueSources implements AutoCloseable {
         Level level = group.opener.level();
         if (closed) {
             throw new IllegalStateException(
-                    "The cache " + group.pattern + " was used after its application was closed");
+                    "The cache " + group.pattern + " was used after its application context was closed");
         }
         String[] beanNames = dataSourceNames();
         // Soon-equal (eventually consistent) caches need neither a database nor Redis's replication IDs.
@@ -129,8 +129,8 @@ public final class ValueSources implements AutoCloseable {
         if (pool.isReadableProperty(HIKARI_POOL_SIZE)
                 && Integer.valueOf(1).equals(pool.getPropertyValue(HIKARI_POOL_SIZE))) {
             throw new IllegalStateException(group.mainSetting()
-                    + " reserves one pooled connection, but the pool has only one. Expected at least two. Raise"
-                    + " spring.datasource.hikari.maximum-pool-size");
+                    + " reserves one pooled connection, but the pool has only one. Raise"
+                    + " spring.datasource.hikari.maximum-pool-size to at least 2");
         }
     }
 
@@ -144,12 +144,13 @@ public final class ValueSources implements AutoCloseable {
         String configuredName = group.settings.dataSource();
         if (beanNames.length == 0) {
             return property + " needs a database, and this application has no DataSource. Add one, for example with"
-                    + " spring-boot-starter-jdbc and spring.datasource.url, or use soon-equal";
+                    + " spring-boot-starter-jdbc and spring.datasource.url, or use database=soon-equal";
         }
-        String advice = "Select the DataSource that its values come from with " + group.propertyPrefix()
-                + ".data-source=" + String.join(" or ", beanNames);
+        String advice = "Select the DataSource of the cached data with " + group.propertyPrefix() + ".data-source="
+                + String.join(" or ", beanNames);
         return configuredName == null
-                ? property + ", but there are " + beanNames.length + " DataSources, and none is @Primary. " + advice
+                ? property + " is set, but there are " + beanNames.length + " DataSources, and none is" + " @Primary. "
+                        + advice
                 : "There is no DataSource " + configuredName + " for the cache " + group.pattern + ". " + advice;
     }
 

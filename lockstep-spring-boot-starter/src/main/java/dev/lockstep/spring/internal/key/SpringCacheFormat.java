@@ -137,7 +137,7 @@ public final class SpringCacheFormat extends RedisCache implements ValueCodec<Ob
     public Object decode(byte[] bytes) {
         Object value = deserializeCacheValue(bytes);
         if (value == null) {
-            throw new IllegalArgumentException("No value");
+            throw new IllegalArgumentException("The cache's serializer returned null for a stored value");
         }
         return value;
     }

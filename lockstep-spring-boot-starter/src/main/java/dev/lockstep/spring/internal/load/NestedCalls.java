@@ -161,8 +161,8 @@ public final class NestedCalls {
                     && (queryCount() != queriesBefore || (usedEntity != null && usedEntity.getAsBoolean()))) {
                 known.queries = true;
                 log.info(
-                        "{}.{} queries the database, so it bypasses its cache when called while a database cache"
-                                + " loads a value",
+                        "{}.{} queries the database, so its cache is bypassed when it is called from another cached"
+                                + " method that fills a database cache",
                         getMethod().getDeclaringClass().getSimpleName(),
                         getMethod().getName());
             }

@@ -237,7 +237,8 @@ public final class PendingLoad {
     /** Records a connection whose statements cannot be seen. */
     public void onUnwatchedConnection() {
         usedUnwatched = true;
-        markUnobserved("used a second pool of the same database. Query the cache's DataSource");
+        markUnobserved("used a second connection pool, whose queries Lockstep cannot observe. Query the cache's"
+                + " DataSource");
         rejectUnless(!cache.group().settings.strict(), Reason.UNOBSERVED);
     }
 
@@ -251,8 +252,9 @@ public final class PendingLoad {
         if (cache.group().isNeverOlder()) {
             if (cache.group().shouldLog("other database")) {
                 log.warn(
-                        "A value of the cache {} is not cached, since its load used a different database than the"
-                                + " cache's. If its rows are there, set that DataSource in {}.data-source",
+                        "A value was not stored in the cache {}, because it was read from a different database than"
+                                + " the cache's. If the cached rows are in that database, set that DataSource in"
+                                + " {}.data-source",
                         cache.name(),
                         cache.group().propertyPrefix());
             }
@@ -402,8 +404,8 @@ public final class PendingLoad {
             onChecked(source.mayCacheFromBound(connections.check, hadBoundConnection));
             if (lookup.isVerified() && !source.recordsBoundConnection()) {
                 markUnobserved(
-                        "ran in a transaction whose connection Lockstep cannot see. Make the transaction manager use"
-                                + " the DataSource itself");
+                        "ran in a transaction whose queries Lockstep cannot observe. Configure the transaction manager"
+                                + " with the cache's DataSource bean");
             }
         } else if (anyConnectionChecked) {
             rejectUnless(
@@ -425,7 +427,8 @@ public final class PendingLoad {
                 && cache.group().shouldLog("unseen load")) {
             log.warn(
                     "Lockstep detected no query while loading a value of the cache {}, so it cannot tell whether"
-                            + " the value is current. {} {}.strict=true. To have a load checked, query on the calling"
+                            + " the value is current. {} {}.strict=true. To let Lockstep check the value, query on the"
+                            + " calling"
                             + " thread, using JdbcTemplate, JPA, MyBatis or in a @Transactional method. If the values do"
                             + " not come from a database, use an ordinary cache: @CachePut stores nothing in a database cache",
                     cache.name(),
@@ -437,7 +440,8 @@ public final class PendingLoad {
 
     /** Caches the value if allowed, after the method has finished on another thread, whose queries could not be observed. */
     public void completeAsync(@Nullable Object value) {
-        markUnobserved("ended on another thread. Return the value instead of a future");
+        markUnobserved("completed on another thread, where Lockstep cannot observe its queries. Return the value"
+                + " instead of a future");
         usedOldEntity = null; // checked when the method returned; the session belongs to that thread
         rejectUnless(
                 rejection != null || (!source.routesReadsToReplicas() && mayCacheUnobservedLoad()), Reason.UNOBSERVED);

@@ -78,7 +78,8 @@ public final class MyBatisCacheBypass implements Interceptor {
             field.set(executor, replacement);
         } else {
             onFailure.accept(
-                    "may have used the caches of an unknown version of MyBatis. Use follow rules instead of follow=auto");
+                    "may have used the caches of an unsupported version of MyBatis. Use follow rules instead of"
+                            + " follow=auto");
         }
     }
 

@@ -54,7 +54,8 @@ public record CacheManagerAccessor(RedisCacheManager manager) {
         Method method = ReflectionUtils.findMethod(RedisCacheManager.class, name, (Class<?>[]) null);
         if (method == null) {
             throw new IllegalStateException(
-                    "this version of Spring Data Redis has no RedisCacheManager." + name + "()");
+                    "this version of Spring Data Redis is not supported (missing method RedisCacheManager." + name
+                            + "())");
         }
         ReflectionUtils.makeAccessible(method);
         return ReflectionUtils.invokeMethod(method, manager, arguments);

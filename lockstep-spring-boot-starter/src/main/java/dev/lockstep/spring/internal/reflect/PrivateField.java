@@ -12,19 +12,16 @@ public enum PrivateField {
     CACHE_MAP(
             "org.springframework.cache.support.AbstractCacheManager",
             "cacheMap",
-            "the caches of the application's own cache managers are not extended"),
-    SIMPLE_KEY_PARAMS(
-            "org.springframework.cache.interceptor.SimpleKey",
-            "params",
-            "database caches cannot open, since they cannot distinguish keys with several arguments"),
+            "Lockstep's cache features are disabled for the application's own cache managers"),
+    SIMPLE_KEY_PARAMS("org.springframework.cache.interceptor.SimpleKey", "params", "database caches fail to start"),
     FACTORY_CONFIGURATION(
             "org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory",
             "configuration",
-            "a static list of a primary and its replicas is not recognized"),
+            "a RedisStaticMasterReplicaConfiguration is not recognized"),
     TEMPLATE_TRANSACTION_SUPPORT(
             "org.springframework.data.redis.core.RedisTemplate",
             "enableTransactionSupport",
-            "caches whose custom writer uses a RedisTemplate are not extended"),
+            "Lockstep's cache features are disabled for custom cache writers that use a RedisTemplate"),
     READ_ONLY_DATA_SOURCE(
             "org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy",
             "readOnlyDataSource",
@@ -36,11 +33,11 @@ public enum PrivateField {
     PERSISTENCE_UNIT_MANAGER(
             "org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean",
             "internalPersistenceUnitManager",
-            "database caches do not see JPA's queries outside of transactions"),
+            "database caches cannot observe JPA queries outside of transactions"),
     JTA_DATA_SOURCE(
             "org.springframework.orm.jpa.persistenceunit.DefaultPersistenceUnitManager",
             "defaultJtaDataSource",
-            "database caches do not see JPA's queries outside of transactions"),
+            "database caches cannot observe JPA queries outside of transactions"),
     ENTITIES_BY_KEY(
             "org.hibernate.engine.internal.StatefulPersistenceContext",
             "entitiesByKey",
@@ -52,11 +49,11 @@ public enum PrivateField {
     MAPPER_CACHES(
             "org.apache.ibatis.executor.CachingExecutor",
             "tcm",
-            "with follow=auto and MyBatis, values expire within the staleness bound"),
+            "caches with follow=auto use a short TTL instead of invalidation for MyBatis queries"),
     REUSED_STATEMENTS(
             "org.apache.ibatis.executor.ReuseExecutor",
             "statementMap",
-            "with follow=auto and MyBatis' REUSE executor, values expire within the staleness bound");
+            "caches with follow=auto use a short TTL instead of invalidation with MyBatis' REUSE executor");
 
     private final String owner;
     private final String fieldName;
@@ -105,7 +102,8 @@ public enum PrivateField {
     public Field require() {
         Field found = find();
         if (found == null) {
-            throw new IllegalStateException("this version of Spring has no " + shortName());
+            throw new IllegalStateException(
+                    "this version of Spring is not supported (missing field " + shortName() + ")");
         }
         return found;
     }

@@ -82,6 +82,7 @@ public record StandardWriter(RedisCacheWriter writer) {
     }
 
     private static IllegalStateException missing(String member) {
-        return new IllegalStateException("this version of Spring Data Redis lacks " + member + " of its cache writer");
+        return new IllegalStateException(
+                "this version of Spring Data Redis is not supported (its cache writer" + " lacks " + member + ")");
     }
 }

@@ -129,7 +129,8 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         caches.forEach((name, text) -> entries.put("cache " + name, text));
         ignored.forEach((property, reason) -> entries.put(IGNORED + property, reason));
         missingFields.forEach((field, consequence) -> entries.put(
-                "missing " + field, "This field does not exist in the installed library version, so " + consequence));
+                "unsupported library version (no field " + field + ")",
+                consequence + ". Upgrade Lockstep, or downgrade that library"));
         hasWarning |= !missingFields.isEmpty();
         hasWarning |=
                 ignored.keySet().stream().anyMatch(property -> StringUtils.startsWithIgnoreCase(property, "lockstep"));
@@ -179,7 +180,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         }
         boolean jedis = "jedis".equalsIgnoreCase(context.getEnvironment().getProperty("spring.data.redis.client-type"));
         return FactoryStatus.bypassing("It is a " + type.getName()
-                + ", and only a plain LettuceConnectionFactory is replaced"
+                + ", but Lockstep requires a plain LettuceConnectionFactory"
                 + (jedis ? ". Remove spring.data.redis.client-type" : ""));
     }
 }

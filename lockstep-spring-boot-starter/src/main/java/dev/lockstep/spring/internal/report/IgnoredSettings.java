@@ -79,11 +79,13 @@ public final class IgnoredSettings {
         }
         if (StringUtils.hasText(client.preferReplicas())
                 && factories.stream().noneMatch(LockstepConnectionFactory::readsFromReplicas)) {
-            ignored.put("lockstep.prefer-replicas", "All reads go to the primary. Set lockstep.view=session");
+            ignored.put(
+                    "lockstep.prefer-replicas",
+                    "All reads go to the primary. To read from replicas, set" + " lockstep.view=session");
         }
         if (lockstepProperties.durability().timeout() != null
                 && !lockstepProperties.durability().isEnabled()) {
-            ignored.put("lockstep.durability.timeout", "No write waits for replicas. Set lockstep.durability.replicas");
+            ignored.put("lockstep.durability.timeout", "It applies only if lockstep.durability.replicas is set");
         }
         if (client.holdWhenIsolated()
                 && factories.stream()
@@ -142,8 +144,8 @@ public final class IgnoredSettings {
         }
         if (!options.isEmpty()) {
             log.warn(
-                    "These Lettuce options do not time out calls, because Lockstep waits for a failover for up"
-                            + " to lockstep.timeout ({}): {}. {}",
+                    "Calls wait for a failover for up to lockstep.timeout ({}), regardless of these Lettuce options:"
+                            + " {}. {}",
                     callTimeout,
                     String.join(", ", options),
                     FAIL_FAST_ADVICE);

@@ -96,7 +96,7 @@ public record LockstepHealth(boolean isUp, Map<String, String> details) {
                 .count();
         return (primary == null ? "no primary" : describe(primary))
                 + ", " + reachable + " of " + (shard.replicas().size() - hidden) + " replicas reachable"
-                + (hidden == 0 ? "" : ", " + hidden + " hidden and in sync");
+                + (hidden == 0 ? "" : ", " + hidden + " more in sync but not directly reachable");
     }
 
     private static String describe(Node primary) {

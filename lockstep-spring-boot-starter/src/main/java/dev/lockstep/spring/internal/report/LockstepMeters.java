@@ -53,7 +53,7 @@ public final class LockstepMeters implements MeterBinder {
         counters.add(
                 "stale.prevented",
                 LockstepStats::staleAnswersPrevented,
-                "Replies discarded because they were too stale");
+                "Replica replies discarded because they were too stale");
         counters.add("calls.held", LockstepStats::callsHeld, "Calls that waited for a primary");
         counters.add(
                 "calls.rejected", LockstepStats::callsRejected, "Calls rejected because too many threads were waiting");

@@ -95,7 +95,7 @@ public final class UnboundProperties {
                                 "Spring Boot drops special characters outside of brackets. Write "
                                         + CacheNames.property(name.group(1), name.group(2)) + name.group(3)
                                         + (name.group(2).contains(":")
-                                                ? ", with a backslash only in a properties file"
+                                                ? " (the backslash is needed only in a .properties file)"
                                                 : "")));
             }
         }
@@ -118,7 +118,8 @@ public final class UnboundProperties {
             if (settings.stream()
                     .noneMatch(setting -> ConfigurationPropertyName.of(setting)
                             .equals(ConfigurationPropertyName.adapt(cacheSetting.group(3), '.')))) {
-                return "Expected one of these after " + cacheSetting.group(1) + ": " + String.join(", ", settings);
+                return "Unknown setting. Expected one of these after " + cacheSetting.group(1) + ": "
+                        + String.join(", ", settings);
             }
         }
         String[] parts = unbound.split("\\.", -1);
@@ -135,7 +136,8 @@ public final class UnboundProperties {
             }
             types = known.getOrDefault(parts[depth], List.of());
         }
-        return "Check its spelling. Put a cache name that contains a dot or a colon in brackets, as in"
+        return "Unknown property; check its spelling. Put a cache name that contains a dot or a colon in brackets,"
+                + " as in"
                 + " lockstep.near-cache.[shop.prices].entries";
     }
 

@@ -109,7 +109,9 @@ final class FactorySession {
                 var positions = TokenCodec.positions(session.token());
                 return positions.isEmpty() ? null : new TokenPart(matcher.deploymentId(), positions);
             } catch (RedisException e) {
-                log.debug("Cannot determine the request's session position yet: {}", e.getMessage());
+                log.debug(
+                        "Cannot determine the replication offsets for the request's session token yet: {}",
+                        e.getMessage());
                 positionLookupFailed = true;
             }
         }

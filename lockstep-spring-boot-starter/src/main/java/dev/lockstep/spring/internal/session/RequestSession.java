@@ -196,8 +196,9 @@ public final class RequestSession {
     private static void warnOfLengthOnce() {
         if (!LENGTH_WARNING_LOGGED.getAndSet(true)) {
             log.warn(
-                    "A session token has more shards than fit into {} characters. The largest deployments are"
-                            + " omitted, so their primaries serve that user's reads. Make sure that they can handle the load",
+                    "A read-your-writes session token would exceed {} characters, so it omits the Redis deployments"
+                            + " with the most shards. That user's reads go to their primaries instead of replicas;"
+                            + " make sure that the primaries can handle the load",
                     TokenCodec.MAX_LENGTH);
         }
     }

@@ -178,7 +178,7 @@ public final class ApplyPlanner {
                 if (renamesFromMetadataKey(unit.command(i)) || computesFromMetadataKeys(unit.command(i))) {
                     recopyKeysOrStop(
                             unit.command(i),
-                            unit.command(i).name() + " reads from a key that is excluded from the copy");
+                            unit.command(i).name() + " reads from a key that is excluded from the sync");
                     continue;
                 }
                 CommandFilter.Result filtered = CommandFilter.filter(unit.command(i), database, selection);
@@ -189,7 +189,9 @@ public final class ApplyPlanner {
                 if (filtered.args() != null) {
                     mayExistAlready = filtered.mayExistAlready();
                     if (filtered.needsRecopy()) {
-                        recopyKeysOrStop(filtered.args(), "only one of the command's keys is copied");
+                        recopyKeysOrStop(
+                                filtered.args(),
+                                unit.command(i).name() + " involves both a selected and an" + " excluded key");
                     } else {
                         adapter.effectOf(filtered.args(), database, sentAtMillis)
                                 .accept(this);
@@ -273,7 +275,7 @@ public final class ApplyPlanner {
             // A copy has a name if it shares the target with other copies, whose keys a SWAPDB would move too. The
             // exception leads to a new full copy.
             if (selection.metadataKeys().isNamed() && swap.first() != swap.second()) {
-                throw new DivergenceException("the source swapped two databases, and other copies share the target");
+                throw new DivergenceException("the source swapped two databases, and other syncs share the target");
             }
             // SWAPDB exists only outside a cluster, where everything counts as slot 0.
             addSwapCommands(commandsOf(0), swap);
@@ -294,7 +296,8 @@ public final class ApplyPlanner {
         @Override
         public void visit(CommandEffect.Framing framing) {
             // Framing is SELECT, MULTI or EXEC, which the stream parser has already consumed.
-            throw new IllegalStateException("Sync cannot apply " + framing);
+            throw new IllegalStateException(
+                    "Internal error: unexpected SELECT, MULTI or EXEC in a parsed transaction: " + framing);
         }
 
         @Override
@@ -309,8 +312,7 @@ public final class ApplyPlanner {
 
         @Override
         public void visit(CommandEffect.Refused refused) {
-            throw streamStopped(
-                    refused.reason(), refused.resumable() ? ". The copy then resumes from this offset" : "");
+            throw streamStopped(refused.reason(), refused.resumable() ? ". Sync then resumes from this offset" : "");
         }
 
         private void recopyKeysOrStop(RespCommand command, String reason)
@@ -339,15 +341,15 @@ public final class ApplyPlanner {
 
         private OperatorNeededException streamStopped(String reason, String suffix) {
             return new StreamStopsException(
-                    "The copy stopped before offset " + unit.endOffset() + " of the source's replication stream: "
-                            + reason + suffix,
+                    "Sync stopped before offset " + unit.endOffset() + " of the source's replication stream: " + reason
+                            + suffix,
                     unit.endOffset(),
                     reason);
         }
 
         private void add(SlotCommand command, ExpectedReply expected) {
             if (database >= target.databaseCount()) {
-                throw new OperatorNeededException("The source writes to database " + database + ", and "
+                throw new OperatorNeededException("Cannot apply a write to database " + database + ": "
                         + TargetCapabilities.missingDatabaseText(target.sharded(), target.databaseCount()));
             }
             if (database == 0 && writesMetadataKey(command)) {
@@ -392,7 +394,7 @@ public final class ApplyPlanner {
             return adapter.convertPayload(payload);
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException(
-                    "The copy stopped before a RESTORE of " + description + ": " + e.getMessage(), e);
+                    "Sync stopped before a RESTORE of " + description + ": " + e.getMessage(), e);
         }
     }
 

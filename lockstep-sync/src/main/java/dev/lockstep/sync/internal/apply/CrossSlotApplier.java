@@ -157,7 +157,7 @@ public final class CrossSlotApplier {
             long expireAtMillis = pendingExpiry.awaitMillis();
             node.resetDatabase(database);
             if (value == null) {
-                throw new KeyDiffersException("the key to rename or copy does not exist");
+                throw new KeyDiffersException("the key to rename or copy does not exist on the target");
             }
             int otherDatabase = relocation.keepsSource()
                     ? EffectDecision.destinationDatabaseOf(
@@ -197,7 +197,7 @@ public final class CrossSlotApplier {
                 element = node.requireSuccess(reply, transfer.peekCommand()).bytes();
             }
             if (element == null) {
-                throw new KeyDiffersException("the list to move an element from is empty");
+                throw new KeyDiffersException("the list to pop from is empty on the target");
             }
             committer.commit(transfer.toSlot(), List.of(command(database, transfer.addCommand(element))));
         }

@@ -66,7 +66,7 @@ public final class LargeValueWriter {
     private static final byte[] MARKER = ascii("lockstep:incomplete:6f1d0c52b7e94a38");
 
     private static final String BACKLOG_OBSTACLE =
-            "it may not have enough memory for the chunks in its replication backlog. Raise its" + " maxmemory";
+            "the target's replication backlog may not have enough memory for chunked writes. Raise its maxmemory";
 
     private final SlotRouting routing;
     private final KeySelection selection;
@@ -164,7 +164,9 @@ public final class LargeValueWriter {
 
     /** Returns a hint to append to a server error that was caused by an oversized payload; otherwise an empty string. */
     static String errorHint(String error) {
-        return error.contains("invalid bulk length") ? " (the value is longer than its proto-max-bulk-len)" : "";
+        return error.contains("invalid bulk length")
+                ? " (the value is longer than the target's" + " proto-max-bulk-len)"
+                : "";
     }
 
     /** Falls back to the Redis default where CONFIG is unavailable, as on managed services. */
@@ -278,7 +280,8 @@ public final class LargeValueWriter {
     }
 
     private void warnOfBlocking(String reason) {
-        warnings.accept("A large collection is written with a single RESTORE, which blocks the target: " + reason);
+        warnings.accept(
+                "Writing a large collection with a single blocking RESTORE instead of in chunks, because " + reason);
     }
 
     private boolean tryBuild(TempKey tempKey, Write write, ValueProgress progress)
@@ -392,7 +395,7 @@ public final class LargeValueWriter {
 
     private static OperatorNeededException valueLost(TargetNode primary) {
         return new OperatorNeededException(primary.address()
-                + " evicted or deleted the value while it was being written in chunks. Check its maxmemory");
+                + " evicted or deleted a large key while it was being written in chunks. Check its maxmemory");
     }
 
     private static String lengthCommand(ConvertedValue value) {
@@ -402,7 +405,8 @@ public final class LargeValueWriter {
             case SORTED_SET -> "ZCARD";
             case HASH -> "HLEN";
             case STREAM -> "XLEN";
-            case STRING, OTHER -> throw new IllegalArgumentException(value.family() + " has no elements");
+            case STRING, OTHER ->
+                throw new IllegalArgumentException("Expected a collection type, but was " + value.family());
         };
     }
 

@@ -285,8 +285,9 @@ public final class SnapshotCopier {
                 : splitter.key();
         int database = selection.databaseAtTarget(splitter.db());
         if (database >= databaseCount) {
-            throw new OperatorNeededException("The key '" + SnapshotInspector.displayName(key) + "' is in database "
-                    + database + ", and " + TargetCapabilities.missingDatabaseText(routing.isSharded(), databaseCount));
+            throw new OperatorNeededException("Cannot copy the key '" + SnapshotInspector.displayName(key)
+                    + "' to database "
+                    + database + ": " + TargetCapabilities.missingDatabaseText(routing.isSharded(), databaseCount));
         }
         int slot = routing.isSharded() ? KeySlot.of(key.data(), key.from(), key.length()) : 0;
         long expireAtMillis = splitter.expireAtMillis() < 0 ? -1 : mapExpiryMillis(key, splitter.expireAtMillis());

@@ -208,7 +208,7 @@ public final class SnapshotInspector {
                         : message + ". " + ModuleTypeProbe.unsupportedTypeMessage(type);
             }
         }
-        return "the entry at byte " + position + ": " + error;
+        return "snapshot entry at byte " + position + ": " + error;
     }
 
     static String displayName(RdbString key) {

@@ -41,15 +41,17 @@ public record TargetCommand(int database, RespCommand args, ExpectedReply expect
             return new Mismatch(failure.text());
         }
         if (reply instanceof Reply.Count number) {
-            return expected.allowsInteger(number.value()) ? null : new Mismatch("the command changed nothing");
+            return expected.allowsInteger(number.value())
+                    ? null
+                    : new Mismatch("the command had no effect on" + " the target");
         }
         if (reply instanceof Reply.Nil) {
-            return expected.allowsNull() ? null : new Mismatch("the command found nothing");
+            return expected.allowsNull() ? null : new Mismatch("the command returned nil on the target");
         }
         if (reply instanceof Reply.Many array) {
             List<Reply> elements = array.elements();
             if (elements.contains(Reply.Nil.NIL) && args.argEquals(0, "XCLAIM")) {
-                return new Mismatch("a deleted stream entry is still pending");
+                return new Mismatch("a deleted stream entry is still pending on the target");
             }
             int positive = (int) elements.stream()
                     .filter(element -> element instanceof Reply.Count number && number.value() > 0)
@@ -59,7 +61,11 @@ public record TargetCommand(int database, RespCommand args, ExpectedReply expect
             }
             // The commands for hash field expiry return -2 for a missing field.
             boolean lacksField = elements.contains(new Reply.Count(-2));
-            return new Mismatch(lacksField ? "the field does not exist" : "the command changed nothing", lacksField);
+            return new Mismatch(
+                    lacksField
+                            ? "the hash field does not exist on the target"
+                            : "the command had no" + " effect on" + " the target",
+                    lacksField);
         }
         return null;
     }

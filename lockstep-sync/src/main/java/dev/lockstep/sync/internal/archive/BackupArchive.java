@@ -135,7 +135,7 @@ public final class BackupArchive implements AutoCloseable {
                             ? header.damage()
                                     + ". Restore that file from another copy of the backup, or choose another directory"
                             : folder + " is a backup of " + header.deployment()
-                                    + ", which has no server in common with " + source.deployment
+                                    + ", not of " + source.deployment + " (they have no server in common)"
                                     + ". Choose another directory");
         }
     }
@@ -196,7 +196,7 @@ public final class BackupArchive implements AutoCloseable {
         try {
             PrivateFiles.deleteRecursively(folder.resolve(SPOOL_FOLDER));
         } catch (AccessDeniedException e) {
-            warnings.accept("A backup run by another user has left " + e.getFile()
+            warnings.accept("An earlier backup process, run as another user, left " + e.getFile()
                     + " behind. It is not needed; delete it as that user");
         }
     }

@@ -40,8 +40,7 @@ record BackupHeader(
         try {
             List<String> lines = ChecksummedText.readLines(file);
             if (lines.isEmpty() || !lines.get(0).matches(FILE_NAME + " [1-9]\\d{0,8}")) {
-                throw new IllegalArgumentException(
-                        "expected the first line '" + FILE_NAME + " " + FORMAT_VERSION + "'");
+                throw new IllegalArgumentException("the first line is not '" + FILE_NAME + " " + FORMAT_VERSION + "'");
             }
             int format = Integer.parseInt(lines.get(0).substring(FILE_NAME.length() + 1));
             if (format > FORMAT_VERSION) {

@@ -103,7 +103,7 @@ public final class MomentSelector {
                             List.of()));
             Instant time = lastSegment.last().time();
             if (mayDamageHideLaterMoment(lastSegment)) {
-                throw new MomentMissingException(errorPrefix("may have lost its latest restore points")
+                throw new MomentMissingException(errorPrefix("is damaged, and may have lost its latest restore points")
                         + "The latest usable restore point is " + time + ": select it with --until" + salvageHint());
             }
             List<String> warnings = new ArrayList<>();
@@ -114,7 +114,7 @@ public final class MomentSelector {
                     throw new MomentMissingException("");
                 }
                 warnings.add("The backup ran until " + lastActivity + ", but its latest complete restore point is "
-                        + time + ". --salvage restores as much of each shard as possible");
+                        + time + ". To recover later writes where a shard has them, use --salvage");
             }
             if (backup.metadata().wasCopiedWhileRunning) {
                 warnings.add(
@@ -211,7 +211,7 @@ public final class MomentSelector {
         return Stream.concat(pinned.stream(), timeline.periodicSegments().stream())
                 .filter(hasFarMoreKeys)
                 .reduce((chosen, later) -> pinned.filter(chosen::equals).orElse(later))
-                .map(segment -> "The latest restore point has only "
+                .map(segment -> "Possible data loss: the latest restore point has only "
                         + CountText.of(latest.keyCount(), "key") + ", while the restore point "
                         + (segment.file().name().isEmpty()
                                 ? segment.last().time()
@@ -271,7 +271,8 @@ public final class MomentSelector {
                     .time()
                     .isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(MomentLimits.MAX_LEAD))) {
                 throw missingMoment(
-                        "has no restore point at " + time + ", because the one for that second was recorded too late",
+                        "has no restore point at " + time + ", because the restore point for that second was recorded"
+                                + " too late",
                         time,
                         nearbyTimes);
             }
@@ -282,7 +283,7 @@ public final class MomentSelector {
     private String describeGapAt(Instant time) {
         return backup.gaps().stream()
                 .filter(gap -> gap.from().isBefore(time) && gap.to().isAfter(time))
-                .map(gap -> ", which is in a gap: " + gap.why())
+                .map(gap -> ", which is in a gap in the backup, because " + gap.why())
                 .findFirst()
                 .orElse("");
     }
@@ -335,7 +336,8 @@ public final class MomentSelector {
         return searchOrSalvage(recordedTime.get(), () -> {
             if (matches.isEmpty()) {
                 throw missingMoment(
-                        "is missing a shard's writes up to the restore point '" + name + "', " + recordedTime.get(),
+                        "is missing a shard's writes up to the restore point '" + name + "' (" + recordedTime.get()
+                                + ")",
                         recordedTime.get(),
                         List.of());
             }
@@ -364,11 +366,11 @@ public final class MomentSelector {
                             .filter(moment ->
                                     moment.time().isAfter(chosen.last().time()))
                             .map(moment -> ". The last restore point before that has "
-                                    + RecordedIncident.formatCount(moment.keyCount()) + " keys: --until "
+                                    + RecordedIncident.formatCount(moment.keyCount()) + " keys; select it with --until "
                                     + moment.time())
                             .orElse(", and the backup has no restore point in between"));
         } else if (incident.candidate() != LossCandidate.LAST) {
-            warnings.add("It is not known when this loss began. This restore point is the "
+            warnings.add("The exact start of the key loss is unknown. This restore point is the "
                     + incident.candidateLabel() + " candidate, with "
                     + RecordedIncident.formatCount(chosen.last().keyCount())
                     + " keys. If you know the time, pass it to --until");
@@ -377,8 +379,8 @@ public final class MomentSelector {
             if (!other.equals(chosen)
                     && (incident.isSameLoss(other.file().incident())
                             || other.file().name().equals(chosen.file().name()))) {
-                warnings.add("Another candidate for this loss is '" + timeline.uniqueName(other) + "', "
-                        + other.last().time() + ", with "
+                warnings.add("Another restore point from before this key loss is '" + timeline.uniqueName(other)
+                        + "' at " + other.last().time() + ", with "
                         + RecordedIncident.formatCount(other.last().keyCount()) + " keys");
             }
         }
@@ -397,7 +399,7 @@ public final class MomentSelector {
                 == 1;
         if (occurrence > matches.size() || (occurrence == 0 && !haveSamePositions)) {
             throw new OperatorNeededException(errorPrefix(
-                            "has " + requested + (matches.size() == 1 ? " once" : " " + matches.size() + " times"))
+                            "has " + CountText.of(matches.size(), "restore point") + " matching " + requested)
                     + "Choose one of the following (oldest first): "
                     + IntStream.range(0, matches.size())
                             .mapToObj(i -> "'" + requested + "#" + (i + 1) + "'"
@@ -470,12 +472,10 @@ public final class MomentSelector {
     public static String damageAdvice(BackupFolder backup, Collection<Path> damagedFiles, Instant moment) {
         Instant other = backup.withDamaged(damagedFiles).latestUpTo(moment).orElse(null);
         if (moment.equals(other)) {
-            return "This restore point can also be reached from an older snapshot: add --salvage to use it";
+            return "This restore point can also be rebuilt from an older snapshot: add --salvage to use it";
         }
         return "Use another copy of the files"
-                + (other == null
-                        ? ""
-                        : ", or choose an earlier restore point: the latest one that does not need them is " + other)
+                + (other == null ? "" : ", or choose an earlier restore point: the latest undamaged one is " + other)
                 + SALVAGE_HINT;
     }
 
@@ -501,7 +501,7 @@ public final class MomentSelector {
                         List.of(segment.first().time(), segment.last().time())));
         if (time == null || usable.isEmpty()) {
             return new MomentMissingException(errorPrefix(problem)
-                    + "Expected a snapshot of every shard, followed by a restore point" + salvageHint());
+                    + "A restore point requires a complete snapshot of every shard" + salvageHint());
         }
         String nearest = Stream.concat(
                         Stream.ofNullable(usable.floor(time)).map(before -> "the nearest earlier one is " + before),

@@ -175,11 +175,11 @@ public final class Retention {
                 .flatMap(file -> Stream.ofNullable(file.incident()))
                 .toList();
         if (losses.isEmpty()) {
-            throw new OperatorNeededException("The backup in " + backup.folder() + " has no restore point '" + name
-                    + "' that precedes a key loss. "
+            throw new OperatorNeededException("Cannot release '" + name + "': the backup in " + backup.folder()
+                    + " has no restore point of that name that was saved for a key loss. "
                     + pinned(timeline).stream()
                             .findFirst()
-                            .map(segment -> "The pinned one is " + timeline.uniqueName(segment))
+                            .map(segment -> "The pinned restore point is " + timeline.uniqueName(segment))
                             .orElse("No restore point is pinned"));
         }
         for (MomentFile file : backup.metadata().namedMomentFiles) {

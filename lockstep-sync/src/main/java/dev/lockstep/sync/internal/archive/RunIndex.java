@@ -55,7 +55,8 @@ record RunIndex(
         for (int i = 1; i < files.size(); i++) {
             EndMarker previousEnd = files.get(i - 1).end();
             if (previousEnd == null || previousEnd.offset() != files.get(i).startOffset()) {
-                throw new IllegalArgumentException("file " + i + " does not continue from the previous file");
+                throw new IllegalArgumentException(
+                        "AOF file " + i + " does not start at the offset where the previous" + " file ends");
             }
         }
     }

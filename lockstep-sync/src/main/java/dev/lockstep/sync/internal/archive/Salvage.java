@@ -137,10 +137,10 @@ final class Salvage {
         for (ShardCandidate candidate : candidates) {
             candidate.run.findFlush(
                     candidate.offset,
-                    (command, before) ->
-                            warnings.add("This salvage replays a " + command + " on " + BackupRun.SHARD_PREFIX
-                                    + candidate.run.shard() + ". To skip it, choose " + before.time()
-                                    + " or an earlier time with --until"));
+                    (command, before) -> warnings.add("Restoring with --salvage replays a " + command + " on "
+                            + BackupRun.SHARD_PREFIX
+                            + candidate.run.shard() + ". To skip it, choose " + before.time()
+                            + " or an earlier time with --until"));
         }
         return warnings;
     }

@@ -20,6 +20,7 @@ final class BackupHealthReporter {
     private final Set<String> reportedDamage = new HashSet<>();
     private Instant gapsReportedUntil;
     private boolean wasHealthy;
+    private boolean hasBeenHealthy;
 
     /** The latest restorable time when the backup stopped being healthy. */
     private @Nullable Instant stalledAt;
@@ -38,10 +39,14 @@ final class BackupHealthReporter {
         boolean isHealthy = latestRestorable != null
                 && latestRestorable.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
         if (isHealthy && !wasHealthy) {
-            events.accept("The backup is sound (restorable) up to " + latestRestorable
-                    + ", and is replicating from the source");
+            events.accept("The backup is sound: "
+                    + (hasBeenHealthy
+                            ? "restore points are being recorded again, as of "
+                            : "the first new restore" + " point is ")
+                    + latestRestorable + (hasBeenHealthy ? "" : ". Recording continues until this command exits"));
+            hasBeenHealthy = true;
         } else if (!isHealthy && stalledAt != null && !stalledAt.equals(latestRestorable)) {
-            warnings.accept("The backup lags by more than " + MomentLimits.MAX_WRITE_DELAY.toSeconds()
+            warnings.accept("The backup lags behind the source by more than " + MomentLimits.MAX_WRITE_DELAY.toSeconds()
                     + " s. Check the network to the source, the lag of its replicas, and the disk");
         } else if (!isHealthy
                 && (latestRestorable != null
@@ -55,7 +60,7 @@ final class BackupHealthReporter {
         }
         for (String damage : backup.damage()) {
             if (reportedDamage.add(damage)) {
-                warnings.accept(damage + ". Restore points that depend on it cannot be restored");
+                warnings.accept(damage + ". Restore points that depend on this data are unusable");
             }
         }
         for (BackupState.Gap gap : backup.gaps()) {

@@ -86,8 +86,8 @@ public final class BackupSource implements AutoCloseable {
         PsyncSupport psyncSupport = PsyncSupport.probe(source, shards(), options.psyncName);
         if (psyncSupport.verdict() == PsyncSupport.Verdict.REFUSED) {
             throw new SyncException("A backup requires PSYNC, but " + psyncSupport.reason()
-                    + ". Grant the user +psync and +replconf. If the service does not allow them, sync it to"
-                    + " a server of your own, and back up that server");
+                    + ". Grant the user +psync and +replconf. If your provider does not allow these commands, sync the"
+                    + " data to a server of your own, and back up that server");
         }
         String clusterNodes = "";
         for (NodeAddress node : nodesToReplicate()) {

@@ -105,7 +105,7 @@ public final class BackupSupervisor {
                 }
                 if (once && warnings.havePersistedFor(STALL_TIMEOUT, clock.instant())) {
                     throw new SyncException(
-                            "The backup was stalled for five minutes without a new restore point. See the earlier"
+                            "The backup failed: no new restore point was recorded for five minutes. See the earlier"
                                     + " warnings for the cause");
                 }
                 sleepAfterIteration(once ? SECOND_MILLIS / 4 : SECOND_MILLIS, startMillis);
@@ -213,7 +213,7 @@ public final class BackupSupervisor {
                         return;
                     }
                     momentLog.recordGap(String.valueOf(e.getMessage()));
-                    warn("The backup cannot record restore points for now, because " + e.getMessage());
+                    warn("The backup cannot record a restore point (will retry), because " + e.getMessage());
                 }
             }
         } catch (InterruptedException e) {

@@ -28,8 +28,8 @@ public final class ExactMoment {
                 .isEmpty()) {
             throw new SyncException("The backup in " + folder + " has no restore point from the last "
                     + timeoutSeconds
-                    + " s, so it does not seem to be running. Start lockstep backup, and wait until it is"
-                    + " restorable");
+                    + " s, so it does not seem to be running. Start lockstep backup, and wait until it prints 'The"
+                    + " backup is sound'");
         }
         if (backup.hasMomentNamed(name)) {
             throw new SyncException("The backup already has a restore point named '" + name + "'. Choose another name");

@@ -113,7 +113,7 @@ final class FolderMaintenance {
                 return;
             }
             for (Path run : Retention.deleteExpired(backup, cutoff, protectedRuns)) {
-                String text = "Deleted " + run + ", which no retained restore point needs";
+                String text = "Deleted the expired backup data in " + run;
                 if (isUploaded) {
                     context.events().accept(text);
                 } else {

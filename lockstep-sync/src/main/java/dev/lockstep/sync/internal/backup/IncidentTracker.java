@@ -231,7 +231,7 @@ final class IncidentTracker {
                             "before-" + dueFlushes.get(0).command.toLowerCase(Locale.ROOT), incident.time()),
                     beforeFlush,
                     incident);
-            warnings.accept(incident.description() + ", seen at " + incident.time()
+            warnings.accept(incident.description() + " (detected at " + incident.time() + ")"
                     + restoreAdvice(LossCandidate.LAST, name, beforeFlush) + expiryNote(backup, name));
             namedFlush = new NamedFlush(beforeFlush, incident);
         } else if (!dueFlushes.isEmpty()) {
@@ -277,7 +277,8 @@ final class IncidentTracker {
             }
         }
         String firstName = null;
-        StringBuilder text = new StringBuilder(loss.description() + ", seen at " + loss.time());
+        StringBuilder text =
+                new StringBuilder(loss.description() + " (possible data loss, detected at " + loss.time() + ")");
         for (Map.Entry<LossCandidate, RecordedMoment> entry : candidates.entrySet()) {
             RecordedIncident incident =
                     new RecordedIncident(cause.time(), cause.description(), cause.lostMostKeys(), entry.getKey());
@@ -383,8 +384,9 @@ final class IncidentTracker {
     private static String restoreAdvice(LossCandidate candidate, String name, RecordedMoment moment) {
         String subject = switch (candidate) {
             case LAST, PEAK -> "The last restore point before that";
-            case EARLIEST -> "It is not known when the loss began. The earliest candidate, " + moment.time() + ",";
-            case LATEST -> "The latest candidate, " + moment.time() + ",";
+            case EARLIEST ->
+                "The exact start of the loss is unknown. The earliest candidate restore point, " + moment.time() + ",";
+            case LATEST -> "The latest candidate restore point, " + moment.time() + ",";
         };
         return ". " + subject + " has "
                 + (moment.keyCount() < 0 ? "the" : RecordedIncident.formatCount(moment.keyCount()))
@@ -394,7 +396,7 @@ final class IncidentTracker {
     /** Empty unless a larger loss is pinned in place of this one. */
     private static String expiryNote(BackupFolder backup, String name) throws IOException {
         return Retention.pinnedInsteadOf(reopen(backup), name)
-                .map(other -> ". It expires according to --keep, because " + other
+                .map(other -> ". This restore point is not pinned and will expire according to --keep, because " + other
                         + " has more keys and is pinned. To pin this restore point instead, run backup --release "
                         + other)
                 .orElse("");

@@ -186,7 +186,8 @@ final class ShardRecorder {
                     // the heap.
                     runFolder = null;
                     resuming = false;
-                    warn("is taking a new snapshot, because a command does not fit in the heap. Raise -Xmx");
+                    warn("is taking a new snapshot, because a command does not fit in the heap. Increase the Java heap"
+                            + " with -Xmx");
                     Thread.sleep(snapshotBackoff.toMillis());
                 } catch (IOException | RetryLaterException | RuntimeException e) {
                     resuming = false; // on a full disk it can resume only after old runs are deleted
@@ -242,8 +243,8 @@ final class ShardRecorder {
                     Generation generation, @Nullable Generation former, NodeAddress node, String reason) {
                 if (former != null && !former.replicationId().equals(generation.replicationId())) {
                     warn("is taking a new snapshot, because the replication ID of " + node
-                            + " has changed. Unless the source has restarted, failed over or had no replicas for a"
-                            + " while, check which server its address points to");
+                            + " has changed. This is normal after a restart, a failover or a period without replicas."
+                            + " Otherwise, check that the address still points to the same server");
                 }
             }
 
@@ -445,8 +446,9 @@ final class ShardRecorder {
 
     private void onUnknownCommand() {
         hasUnknownCommand = true;
-        warn("contains a command that may have been renamed, and can only be restored to a server"
-                + " with the same command names. Taking a new snapshot. To record such commands under"
+        warn("contains an unknown command, possibly renamed with rename-command. Until the new snapshot that is now"
+                + " being taken, it can only be restored to a server with the same command names. To record renamed"
+                + " commands under"
                 + " their original names, grant the user +command|info");
     }
 

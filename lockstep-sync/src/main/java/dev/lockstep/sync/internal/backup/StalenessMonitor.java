@@ -71,9 +71,7 @@ final class StalenessMonitor implements AutoCloseable {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            warnings.add(
-                    "Cannot record in the backup directory whether the backup is stale: " + e + ". Check the disk",
-                    now);
+            warnings.add("Cannot update the file that marks the backup as stale: " + e + ". Check the disk", now);
         }
         return true;
     }

@@ -124,7 +124,8 @@ final class StoppedCopyDetector implements AutoCloseable {
             return Optional.of(List.of());
         } catch (OperatorNeededException e) {
             if (!refused) {
-                events.accept("Cannot check whether the backup's source is the target of a sync that has stopped: "
+                events.accept("Cannot check whether the source is kept up to date by lockstep sync, so the backup will"
+                        + " not detect if such a sync stops: "
                         + e.getMessage());
             }
             lastPollSucceeded = true;
@@ -140,8 +141,9 @@ final class StoppedCopyDetector implements AutoCloseable {
                         ? " --copy-name " + writer.metadataKeys().name()
                         : "")
                 + (writer.member().isOnly() ? "" : " --member " + writer.member());
-        return "the source of the backup is a copy, and its " + command
-                + " has stopped. Start it again. If the copy has ended permanently, delete the keys with"
+        return "the source receives its data through Lockstep, but its " + command + " has stopped. Start it again."
+                + " If it"
+                + " was stopped permanently, delete the keys with"
                 + " the prefix " + writer.metadataKeys().prefix() + " on that server";
     }
 

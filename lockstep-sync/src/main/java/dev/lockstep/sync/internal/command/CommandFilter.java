@@ -67,8 +67,8 @@ public final class CommandFilter {
             return filterKnown(command, args, database, selection);
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
             return Result.refused(command.commandName() + " has unexpected arguments (argc=" + args.argCount()
-                    + "), so sync cannot determine which of its keys are selected. The source may be newer"
-                    + " than this version of Lockstep supports");
+                    + "), so sync cannot determine which of its keys to copy. The source may be newer than this"
+                    + " version of Lockstep supports");
         }
     }
 
@@ -214,8 +214,9 @@ public final class CommandFilter {
     private static Result refuseMissingInput(ReplicatedCommand command, RespCommand args) {
         int[] written = command.writtenKeyIndexes(args);
         byte[] key = args.bytes(written[written.length - 1]);
-        return Result.refused(command.commandName() + " derives the selected key '" + KeyText.abbreviate(key)
-                + "' from keys that are not copied. Select all of these keys, or none of them");
+        return Result.refused(command.commandName() + " computes the key '" + KeyText.abbreviate(key)
+                + "' from keys that are excluded from the sync. Adjust --include and --exclude to cover all of these"
+                + " keys, or none of them");
     }
 
     private static Result filterSwapDb(RespCommand args, KeySelection selection) {

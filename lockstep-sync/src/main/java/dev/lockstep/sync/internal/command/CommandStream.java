@@ -191,8 +191,9 @@ public final class CommandStream {
         if (first == '-' && !allowsAnnotations) {
             throw new StreamStopsException(
                     "The replication stream contains an error reply at offset " + (bufferOffset + readIndex)
-                            + "; expected a command. Some managed services send one to unknown replicas. If a new"
-                            + " full copy fails here too, delete the target's keys lockstep:ck:*, and use --way"
+                            + "; expected a command. Some managed services send one to unknown replicas. If a new full"
+                            + " copy also fails, delete sync's checkpoint keys (lockstep:ck:*) on the target, and use"
+                            + " --way"
                             + " key-by-key",
                     bufferOffset + readIndex,
                     "an error reply; expected a command");
@@ -268,7 +269,7 @@ public final class CommandStream {
                 return true;
             }
             if (isCommand("MULTI") || isCommand("DISCARD")) {
-                throw malformed(readIndex, "MULTI or DISCARD within a transaction", "its commands or EXEC");
+                throw malformed(readIndex, "MULTI or DISCARD within a transaction", "a queued command or EXEC");
             }
             addCommandToUnit();
             return false;

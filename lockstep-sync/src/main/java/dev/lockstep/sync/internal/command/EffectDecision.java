@@ -30,8 +30,8 @@ public final class EffectDecision {
             return new CommandEffect.Unknown(
                     args,
                     printableName(args)
-                            + " is not a known replicated command, so sync cannot determine which keys it changes."
-                            + " If it is a module command, that module cannot be used during the copy");
+                            + " is not a command that sync recognizes, so the keys that it changes are unknown. If it"
+                            + " is a module command, do not use that module while sync is running");
         }
         try {
             return of(command, args, database, target, executedAtMillis);
@@ -58,7 +58,7 @@ public final class EffectDecision {
         String replacement = command.replicatedAs();
         if (replacement != null) {
             return new CommandEffect.Refused(command.commandName() + " was replicated verbatim; expected " + replacement
-                    + ". Replaying it on the target could give a different result. For a script or"
+                    + ". Replaying the command on the target could give a different result. For a script or"
                     + " function, set lua-replicate-commands to yes on the source. Then start a new full"
                     + " copy");
         }
@@ -85,7 +85,7 @@ public final class EffectDecision {
         int second = Math.toIntExact(args.number(2));
         if (target.sharded() || Math.max(first, second) >= target.databaseCount()) {
             return new CommandEffect.Refused("SWAPDB swaps databases " + first + " and " + second
-                    + ", which the target does not support. Start a new full copy to a target that has both"
+                    + ", which the target cannot do. Start a new full copy to a target that has both"
                     + " databases, or copy only one database");
         }
         return new CommandEffect.SwapDatabases(args, first, second);
@@ -121,7 +121,7 @@ public final class EffectDecision {
         }
         if (command == ReplicatedCommand.SORT && target.sharded() && readsUnnamedKeys(canonical)) {
             return new CommandEffect.Refused(
-                    "SORT with BY or GET reads undeclared keys, which a sharded target does not support."
+                    "The source ran SORT with BY or GET, which a sharded target does not support."
                             + " Start a new full copy. If the source uses this command again, choose a target that"
                             + " is not sharded");
         }
@@ -156,7 +156,8 @@ public final class EffectDecision {
         return destinationDatabaseOf(command, canonical) < 0
                 ? new CommandEffect.Unknown(canonical, reason)
                 : new CommandEffect.Refused(reason
-                        + " to another database. Delete the target's keys lockstep:ck:*, and use --way key-by-key");
+                        + " to another database. Delete sync's checkpoint keys (lockstep:ck:*) on the target, and use"
+                        + " --way key-by-key");
     }
 
     private static ReplicatedCommand requireKnown(RespCommand canonical) {
@@ -215,7 +216,8 @@ public final class EffectDecision {
             case TRANSFERRED ->
                 command.movesSeveralElements()
                         ? new CommandEffect.Unknown(
-                                canonical, command.commandName() + " has keys in several slots of the target")
+                                canonical,
+                                command.commandName() + " uses keys that hash to different slots on the" + " target")
                         : new CommandEffect.Transfer(
                                 canonical,
                                 target.slot(canonical, keyIndexes[0]),
@@ -227,7 +229,8 @@ public final class EffectDecision {
 
     private static CommandEffect refusedAcrossSlots(String commandName) {
         return new CommandEffect.Refused(
-                commandName + " has keys in several slots of the target. Start a new full copy. If the source uses this"
+                commandName + " uses keys that hash to different slots on the target. Start a new full copy. If the"
+                        + " source uses this"
                         + " command again, choose a target that is not sharded");
     }
 

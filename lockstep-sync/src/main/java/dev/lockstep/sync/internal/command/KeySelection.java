@@ -237,7 +237,7 @@ public record KeySelection(
         String conflict = mapping.findConflict(name);
         if (conflict != null) {
             throw new OperatorNeededException(
-                    "The copy stopped because " + conflict + ". " + KeyMapping.CONFLICT_ADVICE);
+                    "Cannot continue, because " + conflict + ". " + KeyMapping.CONFLICT_ADVICE);
         }
         return mapping.targetName(name);
     }

@@ -59,8 +59,8 @@ public final class OpenImports {
 
     private static SlotsMovedException mixedDatabases() {
         return new SlotsMovedException(
-                "slots were migrated atomically while several databases were in use, which can make"
-                        + " Valkey replicate writes to the wrong database");
+                "an atomic slot migration ran while several databases were in use, so Valkey may have replicated"
+                        + " writes to the wrong database");
     }
 
     public boolean isEmpty() {

@@ -31,14 +31,14 @@ public final class SelectionOverlap {
                 byte[] mySourcePrefix = sourcePrefixFor(targetPrefix, myPrefix, mine);
                 byte[] theirSourcePrefix = sourcePrefixFor(targetPrefix, theirPrefix, theirs);
                 if (mySourcePrefix != null && theirSourcePrefix != null) {
-                    return "a key "
+                    return "the key "
                             + example(
                                     mySourcePrefix,
-                                    mine.sourceDatabases(database).get(0)) + " of this source and a key "
+                                    mine.sourceDatabases(database).get(0)) + " from this source and the key "
                             + example(
                                     theirSourcePrefix,
                                     theirs.sourceDatabases(database).get(0))
-                            + " of that source would both become " + example(targetPrefix, database);
+                            + " from the other source would both become " + example(targetPrefix, database);
                 }
             }
         }

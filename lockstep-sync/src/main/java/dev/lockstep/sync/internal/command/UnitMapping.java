@@ -54,7 +54,7 @@ public final class UnitMapping {
         if (command == ReplicatedCommand.FLUSHDB
                 && !selection.mergedWith(database).isEmpty()) {
             throw new DivergenceException("the source flushed database " + database
-                    + ", which is mapped to the same target database as another one");
+                    + ", which --map-database merges with another database on the target");
         }
         int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
         if (keyIndexes.length == 0) {
@@ -110,8 +110,8 @@ public final class UnitMapping {
         if (selection.mapping().isMostlyIdentity()) {
             return args;
         }
-        throw new DivergenceException(
-                "the source swapped databases " + first + " and " + second + " while a key mapping is in use");
+        throw new DivergenceException("the source swapped databases " + first + " and " + second
+                + " while --map-database or --map-prefix is" + " in use");
     }
 
     /** SORT builds the names of further keys from the patterns after BY and GET. */
@@ -129,9 +129,10 @@ public final class UnitMapping {
                     continue; // it names no key
                 }
                 if (!map.mapsUniformly(Arrays.copyOf(pattern, star))) {
-                    throw new OperatorNeededException("The copy stopped before a SORT of the key '"
+                    throw new OperatorNeededException("Cannot replay SORT on the key '"
                             + KeyText.abbreviate(args.bytes(1)) + "': its pattern '" + KeyText.abbreviate(pattern)
-                            + "' may match keys both with and without a mapped prefix. Leave out the destination"
+                            + "' may match both keys that --map-prefix renames and keys that it does not. Leave out"
+                            + " the destination"
                             + " key of SORT with --exclude");
                 }
                 mapped[i] = map.targetName(pattern);

@@ -23,7 +23,7 @@ public final class CopyEvents {
         try {
             event.accept(listener);
         } catch (RuntimeException e) {
-            LOG.warn("A listener failed", e);
+            LOG.warn("A SyncListener threw an exception", e);
         }
     }
 

@@ -58,7 +58,7 @@ public abstract class CopyThread {
             for (long backoffMillis = INITIAL_BACKOFF_MILLIS;
                     !stopped;
                     backoffMillis = Math.min(MAX_BACKOFF_MILLIS, 2 * backoffMillis)) {
-                LOG.debug("{} starts a session", this);
+                LOG.debug("{}: connecting", this);
                 long progressBefore = progressCounter();
                 try {
                     runSession();
@@ -78,8 +78,7 @@ public abstract class CopyThread {
             onExit(e);
         } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
             String advice = e instanceof OutOfMemoryError
-                    ? ". Restart with a larger heap, such as JDK_JAVA_OPTIONS=-Xmx1g; the copy resumes where"
-                            + " it stopped"
+                    ? ". Restart with a larger heap, such as JDK_JAVA_OPTIONS=-Xmx1g; sync resumes where it stopped"
                     : "";
             onExit(new OperatorNeededException(subject + " can no longer be copied: " + e + advice, e));
             throw e;

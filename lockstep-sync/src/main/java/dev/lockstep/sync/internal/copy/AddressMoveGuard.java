@@ -29,8 +29,9 @@ final class AddressMoveGuard {
                     .filter(info -> "master".equals(info.field("role")))
                     .isPresent()) {
                 throw new SyncException("The " + label + " address " + currentPrimary.address()
-                        + " now points to a different primary than the one the copy uses. Do not switch the"
-                        + " application. Restart sync to follow the address, and cut over again");
+                        + " now points to a different primary than the one sync is connected to. Do not switch the"
+                        + " application to the target. Restart sync so that it connects to the new primary, and retry"
+                        + " the cut-over");
             }
         } catch (RetryLaterException e) {
             throw new SyncException(

@@ -112,7 +112,7 @@ final class CutOverComparison implements AutoCloseable {
         }
         return currentBaseline().equals(baseline)
                 ? earlyComparison.trackingLostReason()
-                : "a failure interrupted the copy";
+                : "sync was interrupted by a transient failure";
     }
 
     /**
@@ -153,11 +153,12 @@ final class CutOverComparison implements AutoCloseable {
     String longDowntimeWarning() {
         if (earlyComparison == null) {
             return (lacksChangeFeed() ? "The source does not report which keys change, so every" : "Every")
-                    + " key is compared after the writers have stopped. The application is down for that long.";
+                    + " key is compared after the writers have stopped. The application's downtime includes this full"
+                    + " comparison.";
         }
         return copier instanceof KeywiseCopier keywise && !keywise.seesAllChanges()
-                ? "Cannot confirm that the source reports every change, so every key is read again after"
-                        + " the writers have stopped. The application is down for that long."
+                ? "Cannot confirm that the source reports every change, so every key is read again after the writers"
+                        + " have stopped. The application's downtime includes this full scan."
                 : null;
     }
 

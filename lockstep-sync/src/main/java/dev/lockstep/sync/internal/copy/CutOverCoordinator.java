@@ -269,7 +269,8 @@ final class CutOverCoordinator implements CutOverTask {
                 copy.throwIfFailed();
                 if (context.nowNanos() - lastReportNanos > RunningCopy.REPORT_INTERVAL.toNanos()) {
                     lastReportNanos = context.nowNanos();
-                    progress.accept("Waiting for the last writes: " + CutOverProgress.describe(copier.progress()));
+                    progress.accept("Waiting for the last writes to reach the target: "
+                            + CutOverProgress.describe(copier.progress()));
                 }
             }
             Step next = CutOverDecision.whileApplying(
@@ -284,7 +285,7 @@ final class CutOverCoordinator implements CutOverTask {
     private Step compare() throws InterruptedException {
         handOver.awaitReplicas();
         progress.accept("The target has all acknowledged writes. Comparing"
-                + (comparison.baseline() == null ? "" : " the rest") + " ...");
+                + (comparison.baseline() == null ? "" : " the remaining keys") + " ...");
         if (stopMode == WriteStopMode.ASK) {
             return compareUnpaused();
         }
@@ -342,7 +343,8 @@ final class CutOverCoordinator implements CutOverTask {
         copier.throwIfFailed();
         if (!followers.awaitAcks(this::checkPause)) {
             throw new IllegalStateException(
-                    "A sync process (member) stopped although its keys differ between source and target");
+                    "Internal error: a sync process (--member) stopped for the cut-over although its keys differ"
+                            + " between source and target");
         }
         if (stopMode != WriteStopMode.ASK) {
             pause.renewAndVerify();
@@ -405,7 +407,8 @@ final class CutOverCoordinator implements CutOverTask {
     }
 
     private static SyncException monitoringFailed(@Nullable String reason) {
-        return new SyncException("Cannot count the writes on the source: " + reason + ". Try again");
+        return new SyncException(
+                "Cannot check whether clients still write to the source: " + reason + ". Retry the" + " cut-over");
     }
 
     /** Ends the comparison, and removes the metadata keys that {@link #handOverTarget} has left in the target. */

@@ -89,10 +89,11 @@ final class CutOverDecision {
             return stepToStopWrites(stopMode);
         }
         if (attempt == MAX_COMPARISON_ATTEMPTS) {
-            throw new SyncException("The comparison was started " + MAX_COMPARISON_ATTEMPTS
-                    + " times, and lost track of changed keys each time, most recently because "
+            throw new SyncException("Cannot track which keys change during the comparison. Gave up after "
+                    + MAX_COMPARISON_ATTEMPTS
+                    + " attempts, the last of which failed because "
                     + invalidationReason
-                    + ". Writes were not paused, and the copy is unchanged. Try again, or add"
+                    + ". Writes were not paused, and the cut-over was aborted. Try again, or add"
                     + " --compare-paused to compare everything while writes are paused");
         }
         return Step.COMPARE_EARLY;
@@ -111,8 +112,8 @@ final class CutOverDecision {
     }
 
     private static SyncException primaryReplaced() {
-        return new SyncException("A source primary was replaced during the comparison. The source accepts writes again,"
-                + " and the copy is unchanged; start the cut-over again");
+        return new SyncException("A source primary was replaced during the comparison. The cut-over was aborted. The"
+                + " source accepts writes again; retry the cut-over");
     }
 
     /** Describes what a PSYNC copy has yet to apply to reach these positions; null if it has caught up. */
@@ -123,7 +124,7 @@ final class CutOverDecision {
                     .findFirst()
                     .orElse(null);
             if (copy == null || copy.phase() != SyncProgress.Phase.LIVE) {
-                return "The copy of shard " + paused.shard() + " was not live";
+                return "Shard " + paused.shard() + " had still not reached the live phase";
             }
             if (copy.applied() < paused.offset()) {
                 long bytes = paused.offset() - copy.applied();
@@ -147,8 +148,8 @@ final class CutOverDecision {
         }
         if (pauses && waited.compareTo(CATCH_UP_TIMEOUT) > 0) {
             throw new SyncException(backlog + " " + CATCH_UP_TIMEOUT.toSeconds()
-                    + " s after writes were paused. The source accepts writes again, and the copy is"
-                    + " unchanged; try again when the replication lag is lower");
+                    + " s after writes were paused. The cut-over was aborted. The source accepts writes again; retry"
+                    + " when the replication lag is lower");
         }
         return step;
     }
@@ -178,13 +179,13 @@ final class CutOverDecision {
         requireNoFailure(hadFailure);
         if (backlog != null) {
             throw new SyncException(
-                    "The copy ended before the cut-over completed. The source accepts writes again; start"
-                            + " it again");
+                    "Sync stopped before the cut-over completed. The source accepts writes again; restart sync, and"
+                            + " retry the cut-over");
         }
         if (stopMode == WriteStopMode.ASK && writtenPrimary != null) {
             throw new SyncException("A client wrote to source node " + writtenPrimary
-                    + " just as the copy ended, but all writers must be stopped. Do not switch to the"
-                    + " target. Restart the copy, and then the cut-over");
+                    + " just as sync stopped for the cut-over. Do not switch to the target. Stop all writers, restart"
+                    + " sync, and retry the cut-over");
         }
         requireNoWrite(writtenPrimary);
         return Step.HAND_OVER;
@@ -194,24 +195,23 @@ final class CutOverDecision {
     static void afterUnpausedHandOver(@Nullable String writtenPrimary) {
         if (writtenPrimary != null) {
             throw new SyncException("A client wrote to source node " + writtenPrimary
-                    + " while the target was being handed over, but all writers must be stopped. The target"
-                    + " is missing that write, and is no longer being synced. Do not switch to it. Stop that"
-                    + " client, and copy again");
+                    + " during the last step of the cut-over. The target is missing that write, and is no longer"
+                    + " being synced. Do not switch to it. Stop that client, and run sync again");
         }
     }
 
     private static void requireNoWrite(@Nullable String writtenPrimary) {
         if (writtenPrimary != null) {
             throw new SyncException("A client wrote to source node " + writtenPrimary
-                    + " during the cut-over, despite --writes-stopped. The copy is unchanged. Stop all"
-                    + " writers, and start the cut-over again");
+                    + " during the cut-over, despite --writes-stopped. The cut-over was aborted. Stop all writers,"
+                    + " and try again");
         }
     }
 
     private static void requireNoFailure(boolean hadFailure) {
         if (hadFailure) {
-            throw new SyncException("The comparison was interrupted by a brief loss of the target or another transient"
-                    + " failure of the copy. The source accepts writes again; make sure that the target"
+            throw new SyncException("The comparison was interrupted by a transient failure, such as a lost connection"
+                    + " to the target. The source accepts writes again; make sure that the target"
                     + " servers are stable, and try again");
         }
     }

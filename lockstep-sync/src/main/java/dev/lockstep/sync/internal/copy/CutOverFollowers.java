@@ -83,7 +83,7 @@ final class CutOverFollowers implements AutoCloseable {
     }
 
     private static SyncException abortedBy(Follower follower, String reason) {
-        return new SyncException("The cut-over was cancelled by member " + follower.member + ". " + reason);
+        return new SyncException("The cut-over was cancelled by sync process " + follower.member + ". " + reason);
     }
 
     /**
@@ -127,7 +127,7 @@ final class CutOverFollowers implements AutoCloseable {
             }
             if (context.nowNanos() - lastReportNanos > RunningCopy.REPORT_INTERVAL.toNanos()) {
                 lastReportNanos = context.nowNanos();
-                progress.accept("Waiting for member "
+                progress.accept("Waiting for sync process "
                         + pending.stream()
                                 .map(follower -> follower.member.toString())
                                 .collect(Collectors.joining(", "))
@@ -201,7 +201,7 @@ final class CutOverFollowers implements AutoCloseable {
                 // ended.
                 sender.send(Long.toHexString(context.newCopyId()), options);
             } catch (InterruptedException e) {
-                failure = "Its cut-over request was withdrawn";
+                failure = "The cut-over request to that process was withdrawn";
             } catch (RuntimeException e) {
                 failure = String.valueOf(e.getMessage());
             }
@@ -210,7 +210,7 @@ final class CutOverFollowers implements AutoCloseable {
         @Override
         public void step(String line) {
             if (!sender.isCancelled()) {
-                progress.accept("Member " + member + ": " + line);
+                progress.accept("Sync process " + member + ": " + line);
             }
         }
 
@@ -234,7 +234,7 @@ final class CutOverFollowers implements AutoCloseable {
                 throw abortedBy(
                         this,
                         "That sync process has crashed, is hung, or cannot reach the target. The source"
-                                + " accepts writes again; retry the cut-over when all members are running");
+                                + " accepts writes again; retry the cut-over when all sync processes are running");
             }
             if (sender.latestAck() == null) {
                 throw abortedBy(

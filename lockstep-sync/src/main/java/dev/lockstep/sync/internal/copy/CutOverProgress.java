@@ -19,13 +19,13 @@ final class CutOverProgress {
                         .thenComparing(SyncProgress.Lane::lagMillis, Comparator.reverseOrder()))
                 .map(shard -> "shard " + shard.shard() + " " + describeState(shard)
                         + (shard.problem().isEmpty() ? "" : ": " + shard.problem()))
-                .orElse("the copy is connecting");
+                .orElse("sync is connecting");
     }
 
     private static String describeState(SyncProgress.Lane shard) {
         return switch (shard.phase()) {
             case CONNECTING -> "is connecting";
-            case FULL_COPY -> String.format(Locale.ROOT, "is in its full copy (keys copied: %,d)", shard.keys());
+            case FULL_COPY -> String.format(Locale.ROOT, "is in the full copy phase (keys copied: %,d)", shard.keys());
             case CATCH_UP, LIVE -> String.format(Locale.ROOT, "lags by %.1f s", shard.lagMillis() / 1000.0);
         };
     }

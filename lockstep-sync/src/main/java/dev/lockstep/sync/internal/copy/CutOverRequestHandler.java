@@ -78,7 +78,7 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
         } catch (TopologyException e) {
             throw new SyncException(
                     "Cannot compare source and target: " + e.getMessage()
-                            + ". The source accepts writes again, and the copy is unchanged",
+                            + ". The cut-over was aborted. The source accepts writes again",
                     e);
         }
     }
@@ -107,7 +107,7 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
             throw e.toApiException();
         }
         if (!pauses) {
-            listener.step("The source " + (options.mayPause() ? "cannot pause writes" : "will not be paused")
+            listener.step("Writes on the source " + (options.mayPause() ? "cannot be paused" : "will not be paused")
                     + ", so you will be told when to stop the writers. Keep them running until then.");
         }
         return new CutOverRequest.Options(options.hold(), pauses, options.comparesPaused(), options.minQuietPeriod());
@@ -116,7 +116,7 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
     /** Merges the comparison results of several members. */
     static VerifyResult merge(List<VerifyResult> results) {
         if (results.isEmpty()) {
-            throw new IllegalStateException("The cut-over ended without a comparison");
+            throw new IllegalStateException("Internal error: the cut-over ended without a comparison result");
         }
         return new VerifyResult(
                 total(results, VerifyResult::keys),

@@ -199,7 +199,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
             } else {
                 cancel(
                         worker,
-                        (isFollower() ? "member 0" : "the command that requested it")
+                        (isFollower() ? "the coordinating sync process (member 0)" : "the command that requested it")
                                 + " has crashed, is hung, or cannot reach the target");
             }
         } catch (RetryLaterException | OperatorNeededException e) {
@@ -259,7 +259,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
         };
         String failure = "The cut-over failed; see the output of sync";
         try {
-            forwardingListener.step("The " + request.recipient() + " has accepted the cut-over request.");
+            forwardingListener.step("Sync " + request.recipient() + " has accepted the cut-over request.");
             OrderedCutOver result =
                     handler.cutOver(request.options(), forwardingListener, this::awaitRenewedRequest, new Leader() {
                         @Override
@@ -274,7 +274,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
                     });
             if (!result.cutOver().done()) {
                 notifySafely(() -> listener.step("No cut-over: the comparison result is "
-                        + result.verification().verdict() + ". The copy continues."));
+                        + result.verification().verdict() + ". Sync keeps running."));
             }
             updateStatus(current -> current.withResult(result));
         } catch (InterruptedException | RuntimeException e) {
@@ -292,9 +292,9 @@ final class CutOverRequestReceiver implements AutoCloseable {
         if (cancelReason != null
                 && (failure instanceof InterruptedException || failure.getCause() instanceof InterruptedException)) {
             return isFollower()
-                    ? "This sync process (member) has left the cut-over, because " + cancelReason
+                    ? "This sync process has aborted its part of the cut-over, because " + cancelReason
                     : "The cut-over was cancelled, because " + cancelReason
-                            + ". The application may write to the source";
+                            + ". The application can keep using the source";
         }
         if (!(failure instanceof SyncException)) {
             LOG.warn("The cut-over failed", failure);
@@ -305,14 +305,14 @@ final class CutOverRequestReceiver implements AutoCloseable {
     private String describeCopyState() {
         try {
             handler.throwIfFailed();
-            return isClosing ? "Start sync again to continue the copy" : processLabel() + " keeps running";
+            return isClosing ? "Start sync again to resume" : processLabel() + " keeps running";
         } catch (SyncException e) {
             return processLabel() + " has ended. " + e.getMessage();
         }
     }
 
     private String processLabel() {
-        return context.options().member.isOnly() ? "Sync" : "Member " + context.options().member;
+        return context.options().member.isOnly() ? "Sync" : "Sync process " + context.options().member;
     }
 
     /** Synchronized because the comparison's threads report progress too. */

@@ -164,14 +164,13 @@ public final class CutOverRequestSender implements AutoCloseable {
         List<String> otherCopies = CopyRegistry.read(mailbox.connection()).otherNames(metadataKeys);
         String nameClause = metadataKeys.isNamed() ? " under the name '" + metadataKeys.name() + "'" : "";
         String problem = "No sync is copying to this target"
-                + (metadataKeys.isNamed() || otherCopies.isEmpty() ? nameClause : " without a name");
+                + (metadataKeys.isNamed() || otherCopies.isEmpty() ? nameClause : " without a --copy-name");
         if (mark.isPresent()) {
-            throw new SyncException(problem + ": a cut-over already ended the copy at "
-                    + mark.get().time());
+            throw new SyncException(
+                    problem + ": a cut-over already completed at " + mark.get().time());
         }
         if (!otherCopies.isEmpty()) {
-            throw new SyncException(
-                    problem + ". The target has the named copies " + otherCopies + "; choose one with --copy-name");
+            throw new SyncException(problem + ". Specify --copy-name with one of: " + String.join(", ", otherCopies));
         }
         throw new SyncException(problem + ". Start sync, leave it running, and retry the cut-over with the same --to"
                 + (metadataKeys.isNamed() ? " and --copy-name" : "") + ". If the source is gone, add --source-lost");
@@ -186,9 +185,9 @@ public final class CutOverRequestSender implements AutoCloseable {
     private String requireLeaseOwner(Member member) throws RetryLaterException, InterruptedException {
         String owner = readLeaseOwner(member);
         if (owner == null) {
-            throw new SyncException("Sync process (member) " + member
-                    + " is not running, and a cut-over requires all members. Writes were not paused. Start"
-                    + " it, and retry the cut-over");
+            throw new SyncException("The sync process with --member " + member
+                    + " is not running, and a cut-over requires all sync processes. Writes were not paused. Start"
+                    + " that process, and retry the cut-over");
         }
         return owner;
     }
@@ -258,9 +257,10 @@ public final class CutOverRequestSender implements AutoCloseable {
                 return adjustForAge(received.status(), received.age());
             }
             if (isUnresponsive() && !wasUnresponsive) {
-                listener.step("The " + request.recipient() + " has not reported for " + UNRESPONSIVE_AFTER.toSeconds()
-                        + " s. If it has crashed or is hung, any write pause on the source ends within 10 s. Do"
-                        + " not switch yet.");
+                listener.step("Sync " + request.recipient() + " has sent no status update for "
+                        + UNRESPONSIVE_AFTER.toSeconds()
+                        + " s. If it has crashed or is hung, any write pause on the source ends within 10 s. Do not"
+                        + " switch to the target yet.");
             }
             wasUnresponsive = isUnresponsive();
             if (recipient.index() > 0
@@ -291,8 +291,8 @@ public final class CutOverRequestSender implements AutoCloseable {
         request = owner == null ? request : request.withRecipient(owner); // a restarted sync may have taken over
         request = request.withInstruction(instruction);
         if (!mailbox.putRequest(request) && !isAccepted) {
-            throw new SyncException("Another cut-over request is in progress. Follow it in the command that sent it, or"
-                    + " cancel it there with Ctrl-C. If that command has crashed, its request expires within"
+            throw new SyncException("Another cut-over request is in progress. Wait for the command that sent it, or"
+                    + " cancel that command with Ctrl-C. If that command has crashed, its request expires within"
                     + " 10 s");
         }
         lastRenewalNanos = nanoClock.getAsLong();
@@ -332,8 +332,8 @@ public final class CutOverRequestSender implements AutoCloseable {
         if (age.compareTo(reported.held()) >= 0) {
             return status.withFailure("The cut-over completed " + age.toSeconds()
                     + " s ago, but this command only received the result now, and the write pause on the"
-                    + " source has ended. Do not switch the application unless verify finds both sides"
-                    + " equal. Otherwise restart sync, which prints the next steps");
+                    + " source has ended. Do not switch the application unless lockstep verify finds source and"
+                    + " target equal. Otherwise restart sync, which prints the next steps");
         }
         CutOver adjusted = new CutOver(
                 reported.done(), reported.paused().plus(age), reported.held().minus(age));
@@ -343,21 +343,22 @@ public final class CutOverRequestSender implements AutoCloseable {
     private String notAcceptedMessage() {
         return isInterrupted
                 ? "Sync had not accepted the request yet, and keeps running"
-                : "The " + request.recipient()
-                        + " holds the lease on the target, but did not accept the cut-over request within "
+                : "Sync " + request.recipient()
+                        + " did not accept the cut-over request within "
                         + ACCEPT_TIMEOUT.toSeconds()
-                        + " s. Nothing has changed. If it is starting or has just crashed, try again when sync"
-                        + " is running. Requests are not accepted by a sync with --cut-over or"
-                        + " --until-caught-up, by older versions, or by programs that do not call Sync.acceptOrders";
+                        + " s. Nothing has changed. If that process is starting or has just crashed, try again once"
+                        + " it is running. Sync does not accept requests if it runs with --cut-over or"
+                        + " --until-caught-up, is an older version, or is embedded without Sync.acceptOrders";
     }
 
     private String missingStatusMessage() throws RetryLaterException, InterruptedException {
         boolean isMarked = readCutOverMark().isPresent();
-        return "The " + request.recipient()
+        return "Sync " + request.recipient()
                 + " has stopped reporting on the cut-over: it has crashed, is hung, or cannot reach the"
                 + " target. Do not switch the application. "
                 + (isMarked
-                        ? "It had compared both sides and ended the copy, but the source may have accepted"
+                        ? "It had already compared source and target and stopped copying, but the source may have"
+                                + " accepted"
                                 + " writes since. Restart sync, which prints the next steps"
                         : "The source accepts writes again. Retry the cut-over when sync is running");
     }

@@ -34,7 +34,7 @@ final class ExcludedKeys implements TargetKeyScan.PageHandler {
             context.warnings()
                     .accept("The new --exclude matches " + keys.count + " of the keys on the target, such as the "
                             + keys.example
-                            + ". Sync no longer updates or deletes them. Delete them from the target if the"
+                            + ". Sync no longer updates or deletes matching keys. Delete them from the target if the"
                             + " application must not see stale values");
         }
     }

@@ -182,7 +182,8 @@ final class MemberCutOver implements CutOverTask {
         awaitCatchUp(instruction, positions);
         // STOP is valid only if this member has acknowledged the COMPARE right before it.
         if (ackedSequence != instruction.sequence() - 1 || comparison.invalidationReason() != null) {
-            throw new SyncException("A failure invalidated the comparison. Retry the cut-over");
+            throw new SyncException("The comparison of source and target is no longer valid, because sync was"
+                    + " interrupted by a failure. Retry the cut-over");
         }
         // Abort if a managed service has pointed its address to a new primary.
         AddressMoveGuard.requireNotMoved(copy.source(), "source");

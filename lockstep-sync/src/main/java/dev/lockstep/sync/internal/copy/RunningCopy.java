@@ -129,7 +129,7 @@ public final class RunningCopy implements AutoCloseable {
         ServerAccess target =
                 closeOnShutdown(CheckRetrier.open(targetDeployment, threads, "target"), ServerAccess::close);
         this.events = new CopyEvents(options.listener);
-        LOG.debug("Running the preflight checks, and acquiring the lease of the target");
+        LOG.debug("Running the preflight checks, and acquiring the write lock on the target");
         CopyStartup.Result startup = new CopyStartup(
                         source,
                         target,
@@ -153,7 +153,8 @@ public final class RunningCopy implements AutoCloseable {
     private SourceCopier startCopier(CopyRecord stored) {
         if (context.selection().slots().isEmpty()) {
             LOG.warn(
-                    "Member {} has nothing to copy: the source had fewer shards than members",
+                    "Sync process {} has nothing to copy and stays idle: the source had fewer shards than there are"
+                            + " sync processes (--member)",
                     context.options().member);
             return new IdleCopier();
         }
@@ -238,7 +239,7 @@ public final class RunningCopy implements AutoCloseable {
             progressAtStop = null;
             return true;
         } catch (RetryLaterException | InterruptedException | RuntimeException e) {
-            LOG.warn("Cannot resume the copy after the cut-over: {}", e.getMessage());
+            LOG.warn("Cannot resume sync after the failed cut-over: {}", e.getMessage());
             return false;
         }
     }
@@ -277,9 +278,9 @@ public final class RunningCopy implements AutoCloseable {
      */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> progressLines) throws InterruptedException {
         if (!context.options().member.isOnly()) {
-            throw new SyncException("Sync process (member) " + context.options().member
-                    + " cannot cut over on its own. Let all members accept cut-over requests, and send one"
-                    + " with CutOverOrder or lockstep cut-over");
+            throw new SyncException("The sync process with --member " + context.options().member
+                    + " cannot cut over on its own. Call Sync.acceptOrders in every sync process, and request the"
+                    + " cut-over with CutOverOrder or lockstep cut-over");
         }
         WriteStopMode stopMode = context.options().writesStopped ? WriteStopMode.STOPPED : WriteStopMode.PAUSE;
         // The last two arguments: no forced full comparison during the pause, and no minimum time without writes.
@@ -309,7 +310,7 @@ public final class RunningCopy implements AutoCloseable {
     /** Runs a cut-over. If that fails, the copy goes on if it can. */
     CutOver runCutOver(CutOverTask task, TargetHandOver handOver) throws InterruptedException {
         if (!isCuttingOver.compareAndSet(false, true)) {
-            throw new SyncException("Another cut-over of this copy is in progress or has completed");
+            throw new SyncException("A cut-over of this sync is already in progress or has completed");
         }
         boolean done = false;
         try {
@@ -331,8 +332,7 @@ public final class RunningCopy implements AutoCloseable {
                 // If the copier was already stopped, it is restarted only for a remote request. Otherwise the copy
                 // ends.
                 if (progressAtStop != null && !(handOver.isRemotelyRequested() && resumeCopier())) {
-                    endReason =
-                            "The cut-over had already stopped the copy when it failed. " + handOver.recoveryAdvice();
+                    endReason = "The cut-over failed after it had stopped sync. " + handOver.recoveryAdvice();
                 }
                 isCuttingOver.set(false);
             }
@@ -393,7 +393,7 @@ public final class RunningCopy implements AutoCloseable {
             throwIfFailed();
             finished = requestReceiver == null && context.nowNanos() - lastInSyncNanos < FINISH_WINDOW.toNanos();
         } catch (RuntimeException e) {
-            LOG.debug("The copy has failed after it had caught up", e);
+            LOG.debug("Sync failed after it had caught up", e);
         }
         close();
     }
@@ -409,8 +409,8 @@ public final class RunningCopy implements AutoCloseable {
             }
         } catch (RetryLaterException | OperatorNeededException e) {
             LOG.warn(
-                    "Cannot record the end of the copy, so a backup of the target will report the sync as"
-                            + " stopped: {}",
+                    "Cannot record on the target that sync has finished, so a backup of the target will warn that the"
+                            + " sync has stopped: {}",
                     e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -83,7 +83,7 @@ final class SentinelFailoverGuard implements AutoCloseable {
             }
         }
         if (primaries.size() > 1) {
-            throw failoverInProgress(primaries + " all accept writes");
+            throw failoverInProgress("several nodes accept writes " + primaries);
         }
     }
 

@@ -207,8 +207,8 @@ final class SourcePause implements AutoCloseable {
                         && primary != null
                         && primary.reachable()
                         && nodes.isImportingAtomically(shard.name())) {
-                    throw new RetryLaterException(
-                            primary.address() + " is importing its first slots, and would accept writes to them");
+                    throw new RetryLaterException(primary.address()
+                            + " is a new shard that is still importing slots, so it cannot" + " be paused");
                 }
             }
         }
@@ -264,8 +264,8 @@ final class SourcePause implements AutoCloseable {
                 String reason = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply);
                 throw new OperatorNeededException(
                         "Source node " + paused.connection.node() + " rejected CLIENT PAUSE: " + reason
-                                + ". Grant the user +client|pause and +client|unpause; CLIENT PAUSE WRITE requires"
-                                + " version 6.2 or later. If the source cannot pause, stop the application's writes, and"
+                                + ". Pausing writes requires Redis 6.2 or later and the ACL permissions +client|pause"
+                                + " and +client|unpause. Alternatively, stop the application's writes, and"
                                 + " add --writes-stopped");
             }
             if (paused.lastRenewalNanos != 0
@@ -358,8 +358,8 @@ final class SourcePause implements AutoCloseable {
     }
 
     private static OperatorNeededException pauseBroken(String reason) {
-        return new OperatorNeededException("The source may have accepted writes again: " + reason
-                + ". The cut-over was cancelled, and the copy is unchanged; start it again");
+        return new OperatorNeededException("The write pause on the source may have ended early: " + reason
+                + ". The cut-over was aborted; try again");
     }
 
     /**
@@ -441,9 +441,9 @@ final class SourcePause implements AutoCloseable {
             }
         }
         if (!stillPaused.isEmpty()) {
-            progress.accept("Leaving the write pause on " + stillPaused
-                    + " to expire, because another client may also have paused writes there, or the server"
-                    + " is not responding. The pause set by sync ends within " + longestPauseMillis / 1_000
+            progress.accept("Not sending CLIENT UNPAUSE to " + stillPaused
+                    + ", because another client may also have paused writes there, or the server"
+                    + " is not responding. The write pause set by sync expires within " + longestPauseMillis / 1_000
                     + " s.");
         }
         return interrupted;

@@ -89,7 +89,7 @@ final class TargetHandOver implements AutoCloseable {
         } catch (RetryLaterException e) {
             throw new SyncException(
                     "The target has all data, but could still lose some of it in a failover: " + e.getMessage()
-                            + ". The source accepts writes again, and the copy is unchanged; try again",
+                            + ". The cut-over was aborted. The source accepts writes again; try again",
                     e);
         }
     }
@@ -180,7 +180,7 @@ final class TargetHandOver implements AutoCloseable {
     /** What the user has to do if the copy has ended with a failed cut-over. */
     String recoveryAdvice() {
         return mark != null && markRemovalFailed
-                ? "The target may still have the cut-over marker, so start sync again with" + " --overwrite-cut-over "
+                ? "The target may still be marked as cut over, so start sync again with" + " --overwrite-cut-over "
                         + mark.time()
                 : "Start sync again";
     }
@@ -190,17 +190,17 @@ final class TargetHandOver implements AutoCloseable {
                 "The target has all data, but the metadata keys "
                         + context.metadataKeys().prefix()
                         + "* could not be deleted: " + cause.getMessage()
-                        + ". The source accepts writes again; start the copy again",
+                        + ". The source accepts writes again; restart sync",
                 cause);
     }
 
     private static boolean isStillEqual(Proof proof) throws InterruptedException {
         try {
             return proof.holds();
-        } catch (SyncException e) { // its text would say that the copy is unchanged
+        } catch (SyncException e) { // its text would not say that sync has to be restarted
             throw new SyncException(
                     "The target failed while the sync metadata keys were being deleted, and could not be"
-                            + " compared again. The source accepts writes again; start the copy again",
+                            + " compared again. The source accepts writes again; restart sync",
                     e);
         }
     }
@@ -280,7 +280,7 @@ final class TargetHandOver implements AutoCloseable {
 
     private static SyncException targetLostData() {
         return new SyncException("The target was emptied after the comparison, or one of its servers restarted without"
-                + " its data. The source accepts writes again; start the copy again");
+                + " its data. The source accepts writes again; restart sync");
     }
 
     /** Deletes the remaining metadata keys, if the cut-over deferred that to keep its pause short. */
@@ -293,7 +293,7 @@ final class TargetHandOver implements AutoCloseable {
         } catch (RetryLaterException | RuntimeException e) {
             warnOfLeftoverKeys(String.valueOf(e.getMessage()));
         } catch (InterruptedException e) {
-            warnOfLeftoverKeys("it was interrupted");
+            warnOfLeftoverKeys("interrupted");
             Thread.currentThread().interrupt();
         } finally {
             disconnect();
@@ -302,7 +302,8 @@ final class TargetHandOver implements AutoCloseable {
 
     private void warnOfLeftoverKeys(String cause) {
         LOG.warn(
-                "The target may still have the unused keys {}*; delete them. Automatic deletion" + " failed: {}",
+                "Cannot delete the sync metadata keys {}* from the target: {}. They are no longer used; delete them"
+                        + " manually",
                 context.metadataKeys().prefix(),
                 cause);
     }

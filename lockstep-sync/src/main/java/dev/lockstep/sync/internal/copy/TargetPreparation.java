@@ -60,7 +60,7 @@ final class TargetPreparation {
         boolean isOtherSource = stored.isStarted() && !source.isSourceOf(stored);
         boolean resumes = stored.isStarted() && !isOtherSource;
         if (stored.isStarted() && stored.source() == null && !stored.hasAnyReplicationId(source.replicationIds())) {
-            LOG.info("The target has no record of which source it was copied from; assuming that it is this" + " one");
+            LOG.info("The target has no record of which source it was copied from; assuming the current source");
         }
         if (resumes) {
             checkSelection(stored.selection());
@@ -160,7 +160,9 @@ final class TargetPreparation {
         try (TargetNodes primaries = context.connect()) {
             for (CutOverMark mark : CutOverMark.read(primaries.recordsConnection())) {
                 if (mark.conflictsWith(options)) {
-                    LOG.warn("This copy overwrites the keys that the cut-over of {} handed over", mark.time());
+                    LOG.warn(
+                            "Overwriting target keys that the application may have used since the" + " cut-over at {}",
+                            mark.time());
                     primaries.recordsConnection().call(mark.deleteCommand());
                     primaries.recordsConnection().call("DEL", new MetadataKeys(mark.copyName()).promotionKey());
                 }
@@ -171,7 +173,7 @@ final class TargetPreparation {
     }
 
     static SyncException preparationFailed(RetryLaterException cause) {
-        return new SyncException("Cannot prepare the target: " + cause.getMessage() + ". Start again", cause);
+        return new SyncException("Cannot prepare the target: " + cause.getMessage() + ". Restart sync", cause);
     }
 
     private void wipe(TargetNodes primaries) throws RetryLaterException, InterruptedException {
@@ -190,7 +192,7 @@ final class TargetPreparation {
                 new TargetStore(primaries).deleteCopyRecords();
                 context.lease().registry().unregister(primaries.recordsConnection());
             } catch (RetryLaterException e) {
-                LOG.warn("The target still has metadata of a copy that never started: {}", e.getMessage());
+                LOG.warn("Cannot remove the sync metadata from the target after the failed start: {}", e.getMessage());
             }
         }
     }

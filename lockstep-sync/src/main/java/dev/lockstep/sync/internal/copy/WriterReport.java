@@ -57,8 +57,8 @@ record WriterReport(List<String> commands, List<String> clients) {
                 .map(WriterReport::describeClient)
                 .toList();
         return formatList(
-                "Warning: any further writes by these clients will be lost. They have written before,"
-                        + " and are still connected",
+                "Warning: any further writes to the source will be lost. Clients that wrote to it and are still"
+                        + " connected",
                 clientLabels);
     }
 

@@ -110,13 +110,14 @@ final class WriterStopWaiter {
         Duration sinceLastReport = Duration.ofNanos(context.nowNanos() - lastReportNanos);
         lastReportNanos = context.nowNanos();
         if (activity.error() != null) {
-            progress.accept("Cannot count the writes on the source: " + activity.error() + ". Retrying ...");
+            progress.accept(
+                    "Cannot check whether clients still write to the source: " + activity.error() + ". Retrying ...");
         } else if (quiet.writeSamples() > reportedWriteSamples) {
             reportedWriteSamples = quiet.writeSamples();
             progress.accept(writeMonitor.collectWriters().describe(sinceLastReport, recentKeys.drain()));
         } else {
             progress.accept(quiet.describe() + " Writers are considered stopped after "
-                    + QuietPeriodTracker.formatSeconds(quiet.required()) + ".");
+                    + QuietPeriodTracker.formatSeconds(quiet.required()) + " without writes.");
         }
     }
 

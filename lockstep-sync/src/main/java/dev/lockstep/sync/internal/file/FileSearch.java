@@ -72,7 +72,8 @@ public final class FileSearch {
         List<Path> entries = list(folder);
         // This entry marks a Lockstep backup, whose subfolders must not be mistaken for separate servers.
         if (entries.contains(folder.resolve("lockstep-backup"))) {
-            throw new OperatorNeededException(folder + " is a Lockstep backup. Specify that directory itself");
+            throw new OperatorNeededException(folder + " is a Lockstep backup, not a server's data directory. To load"
+                    + " the backup, pass this exact path");
         }
         List<Path> aofSources = new ArrayList<>(filesWithSuffix(entries, ".manifest"));
         List<Path> snapshots = aofSources.isEmpty() ? filesWithSuffix(entries, ".rdb") : List.of();

@@ -239,7 +239,7 @@ public final class VerifiedServerData implements AutoCloseable {
                     advance(unit.endOffset());
                 }
             } catch (StreamStopsException e) {
-                recordDamage(part, intactEnd, "byte " + e.offset() + " has " + e.reason());
+                recordDamage(part, intactEnd, "at byte " + e.offset() + ", found " + e.reason());
                 return;
             }
             if (stream.hasPartialUnit()) {

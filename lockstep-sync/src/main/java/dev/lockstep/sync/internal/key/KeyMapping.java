@@ -29,7 +29,7 @@ public final class KeyMapping {
     public static final KeyMapping NONE = new KeyMapping(Map.of(), List.of(), Staging.NONE);
 
     public static final String CONFLICT_ADVICE =
-            "Rename or delete such a key at the source, leave it out with --exclude, or choose another mapping";
+            "Rename or delete the conflicting key on the source, skip it with --exclude, or choose another mapping";
 
     private final TreeMap<Integer, Integer> databases;
     /** The longest old prefix first. */
@@ -83,11 +83,11 @@ public final class KeyMapping {
                 return this;
             }
             if (Arrays.equals(other.from(), added.from())) {
-                throw new IllegalArgumentException(
-                        "'" + other + "' and '" + added + "' map the same prefix; expected only one mapping");
+                throw new IllegalArgumentException("The prefix mappings '" + other + "' and '" + added
+                        + "' have the same source prefix; remove one of them");
             }
             if (startsWith(other.to(), added.to()) || startsWith(added.to(), other.to())) {
-                throw new IllegalArgumentException("'" + other + "' and '" + added
+                throw new IllegalArgumentException("The prefix mappings '" + other + "' and '" + added
                         + "' could map two keys to the same name; neither target prefix may begin with the other");
             }
         }

@@ -51,9 +51,9 @@ final class HotKeyDetector {
         }
         return String.format(
                 Locale.ROOT,
-                "The %s is %s: each read blocks the source for %,.1f ms. Sync limits such reads to 5%%"
-                        + " of the source's time, so the target lags by about %,.1f s for this key and for other"
-                        + " large keys on the same primary. %s",
+                "The %s is %s: each read blocks the source for %,.1f ms. Sync throttles such reads to 5%% of the"
+                        + " source's time, so this key and other large keys on the same primary lag by about"
+                        + " %,.1f s. %s",
                 key,
                 isCause ? "large and changes often" : "one of many large keys that change often",
                 workNanos / 1e6,

@@ -271,7 +271,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     protected void onExit(@Nullable RuntimeException cause) {
         RuntimeException failure = isStopped() ? null : cause; // the interrupt of a stop may cause any exception
         super.onExit(failure);
-        RuntimeException reason = failure != null ? failure : new OperatorNeededException("The copy was stopped");
+        RuntimeException reason = failure != null ? failure : new OperatorNeededException("Sync was stopped");
         exitCause = reason;
         catchUpRequests.forEach(request -> request.completeExceptionally(reason));
     }
@@ -294,6 +294,6 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
 
     @Override
     public String toString() {
-        return "The key-by-key copy";
+        return "Key-by-key sync";
     }
 }

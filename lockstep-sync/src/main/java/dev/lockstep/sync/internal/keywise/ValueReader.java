@@ -257,9 +257,9 @@ final class ValueReader {
         if (summary != null && isRefusal(failure) && firstFailure(replies.subList(0, replies.size() - 2)) == null) {
             if (refusedOptionalCommands.add(summary.name())) {
                 LOG.warn(
-                        "The source rejected {}: {}. As a result, sync re-reads all streams whenever a"
-                                + " consumer group is used and, with keyspace events, all HyperLogLogs after PFCOUNT."
-                                + " Grant +xinfo +getrange to avoid this",
+                        "The source rejected {}: {}. This adds load: sync must re-read all streams whenever a"
+                                + " consumer group is used (and, with keyspace events, all HyperLogLogs after"
+                                + " PFCOUNT). To avoid this, allow XINFO and GETRANGE (ACL: +xinfo +getrange)",
                         summary.name(),
                         failure.text());
             }
@@ -278,8 +278,7 @@ final class ValueReader {
     private static RetryLaterException readError(String messagePrefix, Reply.Failure failure) {
         return failure.toRetryOrThrow(
                 Message.verbatim(messagePrefix + failure.text()),
-                ". A source without PSYNC is copied key by key, which requires this command; --dry-run"
-                        + " lists the missing permissions");
+                ". Key-by-key sync requires this command; run with --dry-run to check commands and permissions");
     }
 
     private static Request toRequest(Attempt attempt) {
@@ -330,7 +329,7 @@ final class ValueReader {
         if (reads.size() != (attempt.withoutMulti() ? 2 * dumpIndex + 1 : dumpIndex + 1)) {
             throw new OperatorNeededException("Unexpected number of replies (" + reads.size() + ") from "
                     + attempt.primary().address() + " when reading the " + attempt.key()
-                    + "; expected one per command. Check that it is a Redis or Valkey server");
+                    + "; expected one per command. Check that the source is a Redis or Valkey server");
         }
         long expireAtMillis = parseExpireAtMillis(expiries, reads);
         byte[] payload = reads.get(dumpIndex).bytes();

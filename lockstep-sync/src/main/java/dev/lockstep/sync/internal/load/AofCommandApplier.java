@@ -181,7 +181,7 @@ final class AofCommandApplier implements AutoCloseable {
 
     private void warnOfFailedScripts() {
         for (Reply.Failure failure = failedScripts.poll(); failure != null; failure = failedScripts.poll()) {
-            warnings.accept("A script failed at the target: " + failure.text());
+            warnings.accept("A script from the AOF failed when it was replayed on the target: " + failure.text());
         }
     }
 

@@ -53,7 +53,9 @@ final class AofCommandReader {
         }
         if (position < file.end()) {
             throw loadError(
-                    file, position, "the file was truncated during the load. Load a copy that no server is writing to");
+                    file,
+                    position,
+                    "the file was truncated during the load. Use a copy of the file that no server is" + " writing to");
         }
     }
 

@@ -130,11 +130,12 @@ final class FilePass {
                         applyCommand(unit, index, applier, forwarder);
                     }
                 } catch (StreamStopsException e) {
-                    throw new OperatorNeededException(
-                            e.reason()
-                                    + (context.selection().isAll()
-                                            ? ""
-                                            : ". If the selection is the cause, load all keys into a spare server, and sync the selected ones from there"));
+                    throw new OperatorNeededException(e.reason()
+                            + (context.selection().isAll()
+                                    ? ""
+                                    : ". If the cause is --include, --exclude or --databases, load all keys"
+                                            + " into a spare server, and sync the keys that you need from"
+                                            + " there"));
                 }
                 progress.advance(unit.endOffset() - reportedPosition[0]);
                 reportedPosition[0] = unit.endOffset();

@@ -56,9 +56,10 @@ final class FunctionLibraryLoader {
         librariesByServer.forEach(librariesToLoad::putAll);
         if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
             if (!librariesToLoad.isEmpty() && context.selection().isAll()) {
-                throw new OperatorNeededException("The files contain the function libraries " + librariesToLoad.keySet()
+                throw new OperatorNeededException("The files contain the function libraries " + names(librariesToLoad)
                         + ", but servers older than Redis 7.0 do not support functions. Choose a newer target."
-                        + " To load only the keys, specify a selection such as --exclude 'lockstep:*'");
+                        + " To load the keys without the libraries, add any key filter, such as --exclude"
+                        + " 'lockstep:*'");
             } else if (!librariesToLoad.isEmpty()) {
                 warn("Skipping the function libraries in the files, because servers older than Redis 7.0"
                         + " do not support functions");
@@ -70,8 +71,8 @@ final class FunctionLibraryLoader {
             // Applications may be using the target of a partial load, so its libraries must not be replaced with older
             // code.
             if (!librariesToLoad.isEmpty()) {
-                warn("Skipping the function libraries in the files, because the target already has"
-                        + " libraries and the options select or map keys");
+                warn("Skipping the function libraries in the files, because the target already has libraries and this"
+                        + " is a partial load (keys are filtered or mapped)");
             }
             return;
         }
@@ -99,17 +100,18 @@ final class FunctionLibraryLoader {
         // Without an error, FUNCTION RESTORE is needed only if it adds or removes a library.
         targetLibraries.keySet().removeAll(librariesToLoad.keySet());
         if (error != null && librariesToLoad.isEmpty()) {
-            warn("Cannot remove the target's function libraries " + targetLibraries.keySet()
-                    + ", which are not in the files: " + error);
+            warn("Cannot remove the target's function libraries " + names(targetLibraries) + ", which are not in the"
+                    + " files: " + error);
         } else if (error != null) {
             throw new OperatorNeededException(
-                    "The target rejects the function libraries " + librariesToLoad.keySet() + ": " + error
+                    "The target rejects the function libraries " + names(librariesToLoad) + ": " + error
                             + (error.contains("already exists") && !replacesAll
                                     ? ". Delete the target's library that has this function, or use --existing replace, which removes it"
-                                    : ". The target must be able to run their code, and the user needs +function|restore"));
+                                    : ". Check that the target's version supports their code, and that the user has"
+                                            + " +function|restore"));
         } else if (replacesAll && !targetLibraries.isEmpty()) {
-            warn("The target's function libraries " + targetLibraries.keySet()
-                    + " will be removed, because they are not in the files");
+            warn("The target's function libraries " + names(targetLibraries) + " will be removed, because they are not"
+                    + " in the files");
             restorePolicy = "FLUSH";
         } else if (!librariesToLoad.isEmpty()) {
             restorePolicy = replacesAll ? "FLUSH" : "REPLACE";
@@ -169,9 +171,9 @@ final class FunctionLibraryLoader {
             if (node.callOrError(restoreCommand(codes, "APPEND")) instanceof Reply.Failure failure
                     && !failure.text().contains(INVALID_LIBRARY_ERROR)) {
                 if (!failure.isTransient()) {
-                    return node + " returned: " + failure.text();
+                    return node + " returned " + failure.text();
                 }
-                warn("Cannot test the function libraries: " + node + " returned: " + failure.text());
+                warn("Cannot check in advance whether " + node + " accepts the function libraries: " + failure.text());
             }
         }
         return null;
@@ -197,6 +199,10 @@ final class FunctionLibraryLoader {
 
     private static RespCommand restoreCommand(Collection<byte[]> codes, String restorePolicy) {
         return RespCommand.of(ascii("FUNCTION"), ascii("RESTORE"), LibraryPayload.of(codes), ascii(restorePolicy));
+    }
+
+    private static String names(Map<String, byte[]> libraries) {
+        return "'" + String.join("', '", libraries.keySet()) + "'";
     }
 
     private void warn(String text) {

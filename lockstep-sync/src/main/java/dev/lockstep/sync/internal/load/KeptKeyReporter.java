@@ -91,7 +91,7 @@ final class KeptKeyReporter implements TargetKeyScan.PageHandler {
         }
         StringBuilder text = new StringBuilder(String.format(
                 Locale.ROOT,
-                "%s in the files %s loaded, because the target has its own version (--existing keep):",
+                "%s in the files %s loaded, because --existing keep preserves keys that are already on the target:",
                 CountText.of(total, "key"),
                 loaded ? (total == 1 ? "was not" : "were not") : "would not be"));
         byType.forEach((type, group) -> {
@@ -101,12 +101,12 @@ final class KeptKeyReporter implements TargetKeyScan.PageHandler {
             }
         });
         if (byType.values().stream().anyMatch(group -> group.count > NAMES_PER_TYPE)) {
-            text.append("\n--kept-keys FILE lists them all.");
+            text.append("\nUse --kept-keys FILE to list them all.");
         }
         if (!byType.keySet().equals(Set.of("string"))) {
-            text.append(
-                    "\nValues are not merged: a queue or a counter that was created again lacks its earlier content."
-                            + " See \"Queues and counters\" in docs/backup.md");
+            text.append("\nValues are not merged: a queue or counter that was recreated on the target does not get its"
+                    + " earlier content back."
+                    + " See \"Queues and counters\" in docs/backup.md");
         }
         return Optional.of(text.toString());
     }

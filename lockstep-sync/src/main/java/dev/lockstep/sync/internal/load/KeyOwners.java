@@ -79,8 +79,8 @@ final class KeyOwners {
                 throw new OperatorNeededException(
                         "The " + key + " exists in both " + other.server().name() + " and "
                                 + server.server().name()
-                                + "; expected each key in the files of only one server. Specify only one node per"
-                                + " shard, or leave the key out with --exclude");
+                                + ". Specify the files of only one node per shard, or leave the key out with"
+                                + " --exclude");
             }
         });
     }

@@ -84,7 +84,7 @@ final class LoadFiles implements AutoCloseable {
                 }
             });
         } catch (RetryLaterException e) {
-            throw new IllegalStateException("No server has been queried", e);
+            throw new IllegalStateException("Internal error: unexpected server error while reading local files", e);
         }
     }
 
@@ -92,7 +92,7 @@ final class LoadFiles implements AutoCloseable {
         try {
             progress.advance(bytes);
         } catch (RetryLaterException e) {
-            throw new IllegalStateException("No server has been queried", e);
+            throw new IllegalStateException("Internal error: unexpected server error while reading local files", e);
         }
     }
 

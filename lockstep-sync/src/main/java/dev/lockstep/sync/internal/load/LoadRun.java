@@ -160,10 +160,11 @@ public final class LoadRun {
                 }
                 if (!mayClean) {
                     throw new OperatorNeededException(
-                            e.getMessage() + " Raise its maxmemory, or delete keys"
+                            e.getMessage() + " Raise the target's maxmemory, or delete keys"
                                     + (writesData && options.existing == Existing.KEEP
                                             ? ""
-                                            : ". If a load with --existing keep was killed, run it again, which removes its temporary keys"),
+                                            : ". If an earlier load with --existing keep was killed, run that command"
+                                                    + " again to remove its temporary keys"),
                             e);
                 }
             }
@@ -330,7 +331,7 @@ public final class LoadRun {
                     throw e;
                 }
                 stablePolls = 0;
-                reporter.warn("Slots of the target are being migrated. Waiting up to " + RESHARDING_TIMEOUT.toMinutes()
+                reporter.warn("The target cluster is migrating slots. Waiting up to " + RESHARDING_TIMEOUT.toMinutes()
                         + " minutes for the migration to finish");
             }
         }

@@ -100,8 +100,8 @@ final class OfflineCheck {
                     searchCommand != null
                             ? SearchCommands.skippedWarning(searchCommand)
                             : "The files contain the unknown command '" + KeyText.abbreviate(args.bytes(0))
-                                    + "'. They can only be loaded into a target that supports it, through the same"
-                                    + " rename-command or its module");
+                                    + "'. To load them, the target needs the same rename-command setting, or the"
+                                    + " module that provides this command");
         } else if (command == ReplicatedCommand.SCRIPT_LOAD) {
             OpaqueCommandForwarder.storeScript(scriptsBySha, args.bytes(2));
         } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
@@ -111,7 +111,7 @@ final class OfflineCheck {
                                     ? args
                                     : OpaqueCommandForwarder.evalshaToEval(scriptsBySha, args))
                             .bytes(1));
-            warn("The files contain scripts, which a load will run again on the target");
+            warn("The files contain scripts, which will be run again on the target when the files are loaded");
         } else if (!libraries.tryApply(args) && !FilePlanner.readsCopyTempKey(args)) {
             boolean hasPayload = command == ReplicatedCommand.RESTORE || command == ReplicatedCommand.RESTORE_ASKING;
             planners.computeIfAbsent(hasPayload ? RdbFormat.ofPayload(args.bytes(3)) : COMMAND_FORMAT, this::newPlanner)
@@ -121,7 +121,8 @@ final class OfflineCheck {
 
     private FilePlanner newPlanner(RdbFormat format) {
         AllowedLosses losses = new AllowedLosses(
-                EnumSet.allOf(Loss.class), loss -> warn("Loading these files requires --lose. " + loss));
+                EnumSet.allOf(Loss.class),
+                loss -> warn("These files contain data that can be loaded only with" + " --lose. " + loss));
         return new FilePlanner(UNRESTRICTED_TARGET, format, losses, KeySelection.ALL, () -> 0, keyTimes, fieldTimes);
     }
 

@@ -131,7 +131,7 @@ final class OpaqueCommandForwarder {
 
     private static OperatorNeededException stagingUnsupported(RespCommand args) {
         return new OperatorNeededException(args.name()
-                + " cannot run on the temporary key names that this load uses. Load the files into a"
+                + " cannot be replayed, because keys are first loaded under temporary names. Load the files into a"
                 + " spare server, and use its snapshot");
     }
 

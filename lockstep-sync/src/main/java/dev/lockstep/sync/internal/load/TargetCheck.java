@@ -91,7 +91,7 @@ final class TargetCheck implements DryRunSink {
         if (command != ReplicatedCommand.HPEXPIREAT && command != ReplicatedCommand.HSETEX) {
             hasExpiryTimes |= expiryMillis.isPresent();
         } else if (!ProvisionalTimes.acceptsFieldExpiry(context.targetFormat(), expiryMillis.orElse(0))) {
-            throw new OperatorNeededException("a hash field expires at " + expiryMillis.orElse(0)
+            throw new OperatorNeededException("a hash field expires at Unix time " + expiryMillis.orElse(0)
                     + " ms, but Redis does not support expiry times after the year 4199. Use a Valkey"
                     + " target, or leave the key out with --exclude");
         }

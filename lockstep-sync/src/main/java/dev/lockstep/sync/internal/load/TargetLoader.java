@@ -238,8 +238,7 @@ final class TargetLoader {
         if (!context.selection().isAll()
                 && !(missingKeys == null ? check.loadsAnyKey() : missingKeys.selectsAnyKey())) {
             context.warnings()
-                    .accept("No key in the files matches the selection. Check --include, --exclude and"
-                            + " --databases");
+                    .accept("No key in the files matches the filters. Check --include, --exclude and" + " --databases");
         }
         memoryPlan = memory.plan(
                 memory.isLimited() && check.canBuildCollections(), missingKeys == null || missingKeys.isComplete());
@@ -424,8 +423,8 @@ final class TargetLoader {
             throws RetryLaterException, InterruptedException {
         if (new StagedKeys(primaries, staging, progress).anyExist()) {
             context.warnings()
-                    .accept(
-                            "An unfinished load has left keys that begin with lockstep:load:. A dry run counts their memory as used; the load removes them first");
+                    .accept("An interrupted load left temporary keys (lockstep:load:*) on the target. This dry run"
+                            + " counts their memory as used, but a real run removes them first");
         }
     }
 

@@ -112,8 +112,8 @@ final class TargetSizeLimits {
                     .accept("The files contain values larger than 1 MB. Cannot check whether " + primary.address()
                             + " accepts them, because it does not report " + MAX_BULK_LEN);
         } else if (limit >= 0 && length > limit) {
-            throw new OperatorNeededException(command.name() + " of the key '" + KeyText.abbreviate(command.bytes(1))
-                    + "' requires " + length + " bytes at once, but " + primary.address() + " accepts at most "
+            throw new OperatorNeededException(command.name() + " on the key '" + KeyText.abbreviate(command.bytes(1))
+                    + "' sends " + length + " bytes, but " + primary.address() + " accepts at most "
                     + limit + ". Raise its " + setting + ", or leave the key out with --exclude");
         }
     }

@@ -40,19 +40,20 @@ final class UnfinishedLoadMarker {
      * @throws OperatorNeededException if the earlier load selected all keys, or the same keys as this one
      */
     void checkForKeep() {
-        String problem = "The load started at " + earlierMarker
-                + " has not finished. Its keys may have stale values, and TTLs that are thousands of"
-                + " years too long";
-        String deleteCommand = "DEL '" + key + "' at the target";
+        String problem = "An earlier load has not finished (started "
+                + String.valueOf(earlierMarker).replaceFirst(" of ", ", selection: ") + "). The keys that it wrote may"
+                + " have stale values and placeholder TTLs of thousands of years";
+        String deleteCommand = "DEL '" + key + "' on the target";
         if (earlierLoadSelected(KeySelection.ALL) || earlierLoadSelected(context.selection())) {
             throw new OperatorNeededException(problem
-                    + ", and --existing keep would keep them. Repeat that load with --existing replace,"
+                    + ", which --existing keep would preserve. Repeat that load with --existing replace,"
                     + " which also discards later application writes to the selected keys. Or, to accept"
                     + " the keys as they are, run " + deleteCommand);
         }
         if (earlierMarker != null) {
             context.warnings()
-                    .accept(problem + ". Repeat it with --existing replace, or remove them and run " + deleteCommand);
+                    .accept(problem + ". Repeat that load with --existing replace, or delete its keys and run "
+                            + deleteCommand);
         }
     }
 

@@ -327,8 +327,8 @@ public final class MemoryGuard implements WriteAdmission {
                     break;
                 }
                 if (timedOut || headroomBytes(facts) < -profile.reserveBytes / 4) {
-                    throw new TargetFullException("The load stopped to leave the remaining memory of "
-                            + primary.address() + " for applications. The server had "
+                    throw new TargetFullException("Stopped loading data, because target node " + primary.address()
+                            + " is nearly out of memory, and the rest is reserved for applications. The server had "
                             + TargetMemory.formatMegabytes(LimitedNode.usedBytes(facts)) + " in use (maxmemory "
                             + TargetMemory.formatMegabytes(facts.number("maxmemory")) + ")"
                             + (bytes > MIN_RESERVE_BYTES

@@ -222,8 +222,9 @@ public final class TargetMemory {
             BacklogGrowth backlog,
             FreeMemory free) {
         if (estimate.minPeakBytes() > free.maxBytes && estimate.estimatedFinalBytes() <= free.estimatedBytes) {
-            warn("The final data set would fit, but it grows larger while the commands are replayed."
-                    + " Load the files into a larger spare server, and then load its snapshot");
+            warn("The final data set would fit on the target, but its peak size while the AOF commands are replayed"
+                    + " would not. Load the files into a larger spare server first, and then load that server's RDB"
+                    + " snapshot");
         }
         // The backlog may still be short at the data's peak, so the lower bound adds it only to the final size.
         long minFinalBytes = estimate.minFinalBytes() + backlog.minBytes(facts);
@@ -279,11 +280,11 @@ public final class TargetMemory {
         }
         // A server without used_memory_startup is another product, and may keep its data in any way.
         boolean cannotFit = minBytes > free.maxBytes && facts.number("used_memory_startup") > 0;
-        String text = "The load "
+        String text = "Loading the data "
                 + (cannotFit
                         ? "needs at least " + formatMegabytes(minBytes)
                         : "may need " + formatMegabytes(estimatedBytes))
-                + " of memory, and " + facts.address() + " has room for " + formatMegabytes(free.estimatedBytes)
+                + " of memory, but " + facts.address() + " has room for " + formatMegabytes(free.estimatedBytes)
                 + " (maxmemory "
                 + formatMegabytes(facts.number("maxmemory")) + "). " + advice(facts.mayEvict() && !allowsEviction)
                 + (backlogBytes > LOAD_OVERHEAD_BYTES

@@ -76,7 +76,7 @@ public final class CheckRetrier {
     private void pause(Exception cause) throws InterruptedException {
         String text = String.valueOf(cause.getMessage());
         if (!text.equals(lastLoggedMessage)) {
-            LOG.warn("Waiting until the source and the target can be checked: {}", text);
+            LOG.warn("Cannot run the preflight checks yet, retrying: {}", text);
             lastLoggedMessage = text;
         }
         Thread.sleep(PAUSE_MILLIS);

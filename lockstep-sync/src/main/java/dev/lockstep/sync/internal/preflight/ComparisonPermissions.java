@@ -66,8 +66,8 @@ final class ComparisonPermissions {
                 if (commandInfo instanceof Reply.Failure failure) {
                     return List.of(new Finding(
                             Weight.FAILS,
-                            "The comparison is not allowed to run COMMAND INFO on " + side + " server " + node + " ("
-                                    + failure.text() + ")",
+                            "The data comparison before a cut-over is not allowed to run COMMAND INFO on " + side
+                                    + " server " + node + " (" + failure.text() + ")",
                             GRANT_ADVICE));
                 }
                 List<RespCommand> requiredCommands = requiredCommands(commandInfo);
@@ -80,7 +80,7 @@ final class ComparisonPermissions {
                 }
             }
         }
-        return List.of(new Finding(Weight.OK, "The comparison can read the " + side, ""));
+        return List.of(new Finding(Weight.OK, "The data comparison before a cut-over can read the " + side, ""));
     }
 
     private static List<RespCommand> requiredCommands(Reply commandInfo) {
@@ -107,7 +107,7 @@ final class ComparisonPermissions {
         if (refused.remove("multi")
                 || (refused.isEmpty() && !permissions.unknown().isEmpty())) {
             return List.of(Finding.unchecked(
-                    "Cannot determine whether the comparison has permission to read " + server,
+                    "Cannot determine whether the data comparison before a cut-over has permission to read " + server,
                     "Run lockstep verify before the cut-over"));
         }
         if (refused.isEmpty()) {
@@ -119,8 +119,9 @@ final class ComparisonPermissions {
         // commands.
         return List.of(new Finding(
                 fails ? Weight.FAILS : Weight.WARNING,
-                "The comparison is not allowed to run " + String.join(", ", refused) + " on " + server
-                        + (fails ? "" : ": the cut-over will fail if a key requires one of these commands"),
+                "The data comparison before a cut-over is not allowed to run " + String.join(", ", refused) + " on "
+                        + server
+                        + (fails ? "" : ". The cut-over will fail if one of these commands is needed to read a key"),
                 GRANT_ADVICE,
                 !fails));
     }

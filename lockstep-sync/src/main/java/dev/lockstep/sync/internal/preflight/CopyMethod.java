@@ -35,11 +35,11 @@ public record CopyMethod(Kind kind, String refusal) {
         KEYWISE_CHOSEN_TOO_LATE
     }
 
-    private static final String REFUSED_IN_EARLIER_RUN = "it was rejected when this copy started";
+    private static final String REFUSED_IN_EARLIER_RUN = "detected when this copy started";
 
     private static final String KEYWISE_GUARANTEE =
-            "Every value in the target existed in the source, and the target converges once"
-                    + " writes stop; but keys arrive in any order, and transactions are not applied atomically";
+            "The target matches the source once writes stop. Until then, keys arrive in any"
+                    + " order, and transactions are not applied atomically";
 
     /**
      * Chooses the method.
@@ -106,7 +106,7 @@ public record CopyMethod(Kind kind, String refusal) {
                         Weight.FAILS,
                         "The source rejects the configured PSYNC command name (" + refusal + ")",
                         "Correct --psync-command, or omit it to copy key by key. If the name differs between"
-                                + " nodes, use --psync-command-at with the address in this message");
+                                + " nodes, set it for this node with --psync-command-at");
         };
     }
 
@@ -115,14 +115,14 @@ public record CopyMethod(Kind kind, String refusal) {
         if (kind == Kind.KEYWISE_CHOSEN) {
             return new Finding(
                     Weight.WARNING,
-                    "The source is copied key by key, as requested with --way. " + detection.describe() + ". "
+                    "Sync will copy key by key, as requested with --way. " + detection.describe() + ". "
                             + KEYWISE_GUARANTEE,
                     "See docs/sync-limits.md#copying-without-psync");
         }
         return new Finding(
                 Weight.WARNING,
-                "The source rejects PSYNC (" + refusal + "), so it is copied key by key. " + detection.describe() + ". "
-                        + KEYWISE_GUARANTEE,
+                "The source rejects PSYNC (" + refusal + "), so sync will copy key by key. " + detection.describe()
+                        + ". " + KEYWISE_GUARANTEE,
                 "To preserve the order of writes, grant +psync and +replconf, or specify the name of"
                         + " a renamed PSYNC with --psync-command. See docs/sync-limits.md#copying-without-psync");
     }

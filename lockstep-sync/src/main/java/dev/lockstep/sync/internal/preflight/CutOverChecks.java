@@ -98,7 +98,7 @@ public final class CutOverChecks {
     private static OperatorNeededException checkFailed(RetryLaterException cause) {
         return new OperatorNeededException(
                 "A check before the cut-over failed: " + cause.getMessage()
-                        + ". No write was paused, and the copy is unchanged; start the cut-over again",
+                        + ". Writes were not paused, and the copy is unchanged; start the cut-over again",
                 cause);
     }
 
@@ -113,7 +113,7 @@ public final class CutOverChecks {
             findings.add(new Finding(
                     Weight.WARNING,
                     "Cannot track key changes on the target (" + trackingRefusal
-                            + "), so application writes stay blocked until every key has been compared",
+                            + "), so a cut-over will block application writes until every key has been compared",
                     "For a short cut-over, grant +hello and +client|tracking on the target"));
         }
         return findings;
@@ -159,7 +159,7 @@ public final class CutOverChecks {
     private Finding checkSentinels() throws InterruptedException {
         try {
             SentinelTimeoutCheck.check(source);
-            return new Finding(Weight.OK, "The source supports pausing writes, so a cut-over will pause them", "");
+            return new Finding(Weight.OK, "The source supports pausing writes, as needed for a cut-over", "");
         } catch (OperatorNeededException e) {
             return new Finding(Weight.FAILS, String.valueOf(e.getMessage()), "");
         }
@@ -196,13 +196,13 @@ public final class CutOverChecks {
                     counters.add(Readiness.call(probe, command));
                 }
                 if (!WriteDetector.hasUsableCounters(counters)) {
-                    return List.of(
-                            new Finding(
-                                    Weight.FAILS,
-                                    "Source server " + node
-                                            + " does not report command counts (INFO commandstats) or change counts"
-                                            + " (rdb_changes_since_last_save), so sync cannot verify that writes have stopped",
-                                    "Stop the application, compare with lockstep verify, stop sync, and delete the target's keys lockstep:ck:*"));
+                    return List.of(new Finding(
+                            Weight.FAILS,
+                            "Source server " + node
+                                    + " does not report command counts (INFO commandstats) or change counts"
+                                    + " (rdb_changes_since_last_save), so sync cannot verify that writes have stopped",
+                            "Cut over manually: stop the application, run lockstep verify, stop sync, and"
+                                    + " delete the keys matching lockstep:ck:* on the target"));
                 }
             }
         }

@@ -172,8 +172,8 @@ public final class DryRun {
                 && !isEmpty(targets)) {
             findings.add(new Finding(
                     Weight.FAILS,
-                    "The source is empty, but the target is not: nothing will be removed, and the copy"
-                            + " waits until the source has a key",
+                    "The source is empty, but the target is not. To protect the target's data, sync"
+                            + " will not start copying until the source has at least one key",
                     "Did you swap source and target? To empty the target, use --existing replace"));
         }
         findings.addAll(startChecks.checkMethodAndCutOver(method, sources));
@@ -234,8 +234,8 @@ public final class DryRun {
                         "The source supports " + options.psyncName + ", so sync will connect as a replica",
                         "")
                 : Finding.unchecked(
-                        "Sync will use " + options.psyncName + ", which could not be tested (" + psyncSupport.reason()
-                                + ")",
+                        "Sync will use " + options.psyncName + ", but could not check whether the source supports it ("
+                                + psyncSupport.reason() + ")",
                         "");
     }
 
@@ -295,7 +295,7 @@ public final class DryRun {
                 return List.of(new Finding(
                         Weight.FAILS,
                         "Cannot use the spool directory " + folder + ": " + nearest + " is not writable",
-                        "Choose another --spool"));
+                        "Choose another directory with --spool"));
             }
             long usableBytes = Files.getFileStore(nearest).getUsableSpace();
             if (usableBytes < totalBytes) {
@@ -304,7 +304,7 @@ public final class DryRun {
                         "The source's data uses " + (totalBytes >> 20)
                                 + " MiB of memory, but the disk of the spool directory has only "
                                 + (usableBytes >> 20) + " MiB free: the snapshots may not fit",
-                        "Choose another --spool, or free up disk space"));
+                        "Choose another directory with --spool, or free up disk space"));
             }
         } catch (IOException e) {
             findings.add(Finding.unchecked(

@@ -72,7 +72,7 @@ final class HotKeyCheck {
             ServerAccess source, List<NodeAddress> primaries, ChangeDetection detection, KeySelection selection)
             throws RetryLaterException, InterruptedException {
         if (detection.kind() == ChangeDetection.Kind.NONE) {
-            return List.of(unchecked("there is no way to detect which keys change"));
+            return List.of(unchecked("the source provides neither CLIENT TRACKING nor keyspace notifications"));
         }
         List<HotKey> hotKeys = new ArrayList<>();
         try {
@@ -148,8 +148,8 @@ final class HotKeyCheck {
                 Weight.WARNING,
                 String.format(
                         Locale.ROOT,
-                        "The %s is too large for how often it changes (size: %,d MiB, changes during"
-                                + " sampling: %,d). Each read of the key will block the source for roughly %,d ms and"
+                        "The %s is large and changes often (size: %,d MiB, changes per second: %,d)."
+                                + " Each time sync reads the key, it will block the source for roughly %,d ms and"
                                 + " add roughly %,.1f s of lag to the target",
                         hot.key(),
                         hot.bytes() >> 20,
@@ -161,6 +161,7 @@ final class HotKeyCheck {
 
     private static Finding unchecked(String reason) {
         return Finding.unchecked(
-                "Cannot check for large keys that change often: " + reason, "Such keys are logged during the copy");
+                "Cannot check for large keys that change often: " + reason,
+                "Sync will log a warning if it finds any while copying");
     }
 }

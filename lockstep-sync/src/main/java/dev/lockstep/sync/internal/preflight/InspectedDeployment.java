@@ -110,7 +110,8 @@ public record InspectedDeployment(
     }
 
     private static String describeRefusal(ServerConnection probe, Reply.Failure failure) {
-        return "Cannot determine whether " + probe.node() + " is itself the target of a copy: " + failure.text()
+        return "Cannot determine whether " + probe.node()
+                + " is the target of another sync, which could cause a replication loop: " + failure.text()
                 + (failure.is(ErrorCode.NOPERM) ? ". Grant its user +hgetall and ~" + MetadataKeys.PREFIX + "*" : "");
     }
 
@@ -167,8 +168,9 @@ public record InspectedDeployment(
                 .ifPresent(copy -> findings.add(new Finding(
                         Weight.FAILS,
                         "The source is itself a copy of the target, so every write would be replicated in an"
-                                + " endless loop. End that copy with cut-over, or with cut-over --source-lost if its"
-                                + " source was lost. If it has finished, delete the source's keys that begin with "
+                                + " endless loop. End the sync in the opposite direction with lockstep cut-over"
+                                + " (add --source-lost if its source is gone). If that sync has already ended,"
+                                + " delete the source's keys that begin with "
                                 + copy.getKey().prefix()
                                 + ". If it must keep running, select only keys that it excludes",
                         "")));
@@ -195,7 +197,8 @@ public record InspectedDeployment(
                 ? List.of()
                 : List.of(new Finding(
                         Weight.OK,
-                        "The keys of this copy cannot collide with those of the other copies " + others,
+                        "The selected keys do not overlap with those of the other sync jobs on this target: "
+                                + String.join(", ", others),
                         ""));
     }
 }

@@ -49,24 +49,25 @@ final class KeywiseChecks {
             findings.add(new Finding(
                     Weight.WARNING,
                     "Source server " + server.address()
-                            + " does not report key sizes (MEMORY USAGE): sync reads 32 keys at a time, regardless"
+                            + " does not report key sizes (MEMORY USAGE), so sync will read 32 keys at a"
+                            + " time, regardless"
                             + " of their size",
                     "Grant +memory|usage if the source has large keys"));
         }
         if (!absent.isEmpty()) {
             findings.add(new Finding(
                     Weight.FAILS,
-                    "Source server " + server.address() + " supports neither PSYNC nor " + String.join(", ", absent)
+                    "Source server " + server.address() + " does not support " + String.join(", ", absent)
                             + ", which a key-by-key copy requires",
-                    "Ask your provider to enable either of them"));
+                    "Ask your provider to enable the missing commands, or PSYNC"));
         }
         if (server.mayEvict() && !NoTouch.isSafe(server.info())) {
             findings.add(new Finding(
                     Weight.WARNING,
                     "Source server " + server.address() + " evicts keys (maxmemory-policy "
                             + server.text("maxmemory_policy")
-                            + "). Before Redis 8.4 and Valkey 9, each read by sync counts as an access, so"
-                            + " different keys than usual may be evicted",
+                            + "). Before Redis 8.4 and Valkey 9, each read by sync counts as an access, which"
+                            + " can change which keys are evicted",
                     "Give the server enough memory to avoid evictions during the copy"));
         }
         return findings;

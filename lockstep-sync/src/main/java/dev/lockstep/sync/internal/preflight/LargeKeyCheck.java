@@ -61,7 +61,7 @@ final class LargeKeyCheck {
         }
         if (search.isIncomplete) {
             search.findings.add(Finding.unchecked(
-                    "Checked only " + CountText.of(search.scannedKeys, "key") + " for " + subject,
+                    "Only a sample of " + CountText.of(search.scannedKeys, "key") + " was searched for " + subject,
                     "Run redis-cli --memkeys to check all keys"));
         }
         return search.findings;

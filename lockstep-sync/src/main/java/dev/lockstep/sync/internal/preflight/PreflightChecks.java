@@ -123,8 +123,8 @@ final class PreflightChecks {
     }
 
     private void describeSides() {
-        ok("The source is " + describeSide(facts.sources(), selection::hasSourceDatabase));
-        ok("The target is " + describeSide(facts.targets(), selection::hasDatabase));
+        ok("The source has " + describeSide(facts.sources(), selection::hasSourceDatabase));
+        ok("The target has " + describeSide(facts.targets(), selection::hasDatabase));
         int libraries = facts.sources().stream()
                 .mapToInt(ServerFacts::libraryCount)
                 .max()
@@ -136,7 +136,7 @@ final class PreflightChecks {
     }
 
     private String describeSide(List<ServerFacts> servers, IntPredicate copied) {
-        return (servers.size() == 1 ? "one primary" : servers.size() + " primaries") + ", "
+        return (servers.size() == 1 ? "1 primary" : servers.size() + " primaries") + " running "
                 + servers.stream()
                         .map(server -> server.version().toString())
                         .distinct()
@@ -146,7 +146,7 @@ final class PreflightChecks {
                 + mib(servers.stream()
                         .mapToLong(server -> server.number("used_memory"))
                         .sum())
-                + " used";
+                + " of memory used";
     }
 
     private void checkPermissions(boolean keywise) {
@@ -182,7 +182,7 @@ final class PreflightChecks {
                 + String.join(", ", refusedKillCommands);
         if (isRefused.test("watch")) {
             warn(
-                    message + " or watch: a delayed write from a lost connection may be applied twice",
+                    message + " or watch, so a write may be applied twice after a reconnect",
                     grantAdvice(refusedKillCommands) + ", or +watch");
         } else {
             ok(message + ", so it guards each transaction with WATCH, which adds load on the target");
@@ -211,8 +211,8 @@ final class PreflightChecks {
             if (warnsOfDeniedRepair && !deniedOptional.isEmpty()) {
                 warn(
                         messagePrefix + String.join(", ", deniedOptional)
-                                + ": a key that diverges cannot be repaired individually, so sync will make a new full"
-                                + " copy instead",
+                                + ". If a key diverges, sync will have to repeat the full copy instead of"
+                                + " repairing that key",
                         grantAdvice(deniedOptional));
             }
             if (permissions.absent().contains("psync")) {
@@ -225,7 +225,7 @@ final class PreflightChecks {
                 fail(
                         "On " + side + " server " + server.address() + ", " + user
                                 + " does not have access to all keys",
-                        "Grant access with ACL SETUSER: ~*");
+                        "Grant the key pattern ~* with ACL SETUSER");
             }
             if (!denied.isEmpty()) {
                 fail(messagePrefix + String.join(", ", denied), grantAdvice(denied));
@@ -234,8 +234,8 @@ final class PreflightChecks {
                         "Cannot determine whether " + user + " is allowed to run "
                                 + String.join(", ", permissions.unknown()) + " on " + side + " server "
                                 + server.address(),
-                        "See docs/permissions.md, or, on Redis 7.0 or later, grant +acl|dryrun and"
-                                + " +acl|whoami and try again");
+                        "Compare the user's ACL with docs/permissions.md. On Redis 7.0 or later, grant"
+                                + " +acl|dryrun and +acl|whoami to enable this check");
             }
         }
     }
@@ -255,9 +255,9 @@ final class PreflightChecks {
         if (!missing.isEmpty()) {
             warn(
                     "The source has modules that the target lacks: " + String.join(", ", missing)
-                            + ". The copy will stop at the first key of a type defined by one of them",
-                    "Load the modules on the target, or stop using them on the source: --exclude skips"
-                            + " their keys, but not their commands");
+                            + ". Sync will fail at the first key that uses a data type of these modules",
+                    "Load the modules on the target, or stop using them on the source. --exclude"
+                            + " can skip their keys, but their commands are still replicated");
         }
     }
 
@@ -314,7 +314,7 @@ final class PreflightChecks {
             warn(
                     "Some data types cannot be converted from RDB version " + source.version() + " to "
                             + target.version() + ": " + String.join(", ", refusals)
-                            + ". The copy will stop at the first such key, unless --lose allows the loss",
+                            + ". Sync will fail if it finds such a key",
                     "If the source has such keys, accept the loss with --lose, skip them with --exclude,"
                             + " or choose another target");
         }
@@ -347,7 +347,7 @@ final class PreflightChecks {
         if (selection.filter().isAll()) {
             fail(message, advice);
         } else {
-            unchecked(message + ". The copy will stop if one of these keys is selected", advice);
+            unchecked(message + ". Sync will fail if any of these keys matches the key filters", advice);
         }
     }
 
@@ -359,10 +359,10 @@ final class PreflightChecks {
             long shardBytesPerSecond = bytesPerSecond / facts.sources().size();
             if (bytesPerSecond > 0 && backlog / Math.max(1, shardBytesPerSecond) < SHORT_BACKLOG_SECONDS) {
                 warn(
-                        server.address() + " writes about " + mib(shardBytesPerSecond)
+                        "Source server " + server.address() + " receives writes at about " + mib(shardBytesPerSecond)
                                 + "/s, so its replication backlog of " + mib(backlog) + " covers only "
                                 + backlog / Math.max(1, shardBytesPerSecond)
-                                + " s: after a longer disconnection, sync needs a new full copy",
+                                + " s. A longer disconnection will force a full resync",
                         "Set repl-backlog-size to at least " + mib(shardBytesPerSecond * SHORT_BACKLOG_SECONDS));
             }
             long limit = replicaBufferLimitBytes(server);
@@ -370,14 +370,15 @@ final class PreflightChecks {
                     shardBytesPerSecond * (server.number("used_memory_dataset") / SNAPSHOT_BYTES_PER_SECOND + 1);
             if (limit > 0 && bytesDuringSnapshot > limit) {
                 warn(
-                        server.address() + " may buffer " + mib(bytesDuringSnapshot)
+                        "The full copy may fail: source server " + server.address() + " may buffer "
+                                + mib(bytesDuringSnapshot)
                                 + " of writes while it creates its snapshot, but closes the replication connection at "
                                 + mib(limit) + " (client-output-buffer-limit replica)",
                         "Raise the limit, or set it to 0, for the duration of the full copy");
             }
         }
         if (bytesPerSecond >= 0) {
-            ok("The source currently writes about " + mib(bytesPerSecond) + "/s");
+            ok("The source currently receives writes at about " + mib(bytesPerSecond) + "/s");
         }
     }
 
@@ -409,7 +410,7 @@ final class PreflightChecks {
         if (facts.storedCopy().exists()) {
             Finding conflict = SelectionCheck.findConflict(facts.storedCopy().selection(), selection);
             if (conflict == null) {
-                ok("The target already contains this copy, so sync will resume it");
+                ok("The target has saved progress from an earlier sync, so sync will resume from there");
             } else {
                 findings.add(conflict);
             }
@@ -422,7 +423,8 @@ final class PreflightChecks {
                                     + "keys that do not exist in the source will be removed",
                             "If you need these keys, choose another target");
                 case FAIL -> {
-                    String message = "The target has " + CountText.of(targetKeys, "key") + " (--existing fail)";
+                    String message = "The target has " + CountText.of(targetKeys, "key")
+                            + ", but --existing fail requires it to have none";
                     String advice = selection.isAll()
                             ? "Empty the target, or use --existing replace or wipe"
                             : "Use --existing replace, which affects only the selected keys";
@@ -454,7 +456,7 @@ final class PreflightChecks {
             long minReplicas = server.setting("min-replicas-to-write", 0);
             if (minReplicas > server.number("connected_slaves")) {
                 fail(
-                        server.address() + " rejects writes: min-replicas-to-write is " + minReplicas
+                        "Target server " + server.address() + " rejects writes: min-replicas-to-write is " + minReplicas
                                 + ", but it has "
                                 + CountText.of(server.number("connected_slaves"), "connected replica"),
                         "Connect the missing replicas, or lower min-replicas-to-write");
@@ -476,10 +478,10 @@ final class PreflightChecks {
                 long bytes = server.setting(limit, DEFAULT_MAX_BULK_BYTES);
                 if (bytes < DEFAULT_MAX_BULK_BYTES) {
                     warn(
-                            server.address() + " accepts values of up to " + mib(bytes) + " (" + limit
-                                    + "). Larger collections are written with multiple commands; a larger string stops the"
-                                    + " copy",
-                            "Raise the limit to the usual " + DEFAULT_MAX_BULK_BYTES + " or more");
+                            "Target server " + server.address() + " only accepts values of up to " + mib(bytes) + " ("
+                                    + limit
+                                    + "). Sync splits larger collections into multiple commands, but fails on a larger string",
+                            "Raise the limit to at least " + (DEFAULT_MAX_BULK_BYTES >> 20) + "mb");
                 }
             }
         }
@@ -510,8 +512,8 @@ final class PreflightChecks {
                     "Raise maxmemory, or add shards");
         } else if (facts.sumAtSource("used_memory") > capacityBytes) {
             warn(
-                    "The source uses " + mib(facts.sumAtSource("used_memory")) + ", and the target is limited to "
-                            + mib(capacityBytes) + " (maxmemory)",
+                    "The target may run out of memory: the source uses " + mib(facts.sumAtSource("used_memory"))
+                            + ", and the target is limited to " + mib(capacityBytes) + " (maxmemory)",
                     "Monitor the target's memory, or raise maxmemory. The copy pauses while the target is"
                             + " out of memory");
         }

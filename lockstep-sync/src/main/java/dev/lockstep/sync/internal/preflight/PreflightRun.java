@@ -141,8 +141,8 @@ public final class PreflightRun {
                         }
                         if (waits == 0) {
                             LOG.warn(
-                                    "Waiting for target server {} to accept writes. A cut-over pauses writes for the"
-                                            + " duration of its --hold",
+                                    "Waiting for target server {} to accept writes. If it was the source of a"
+                                            + " recent cut-over, its writes stay paused until the --hold time expires",
                                     probe.node());
                         }
                     }
@@ -231,14 +231,16 @@ public final class PreflightRun {
             return List.of(new Finding(
                     Weight.FAILS,
                     "Merging several databases into one requires PSYNC, but this copy is made key by key",
-                    "Select one of them with --databases, or map each to a separate database"));
+                    "Select a single database with --databases, or map each to a separate database"));
         }
         for (NodeAddress node : source.primaries()) {
             try (ServerConnection probe = source.probe(node)) {
                 String conflicts = KeyConflicts.find(probe, selection);
                 if (conflicts != null) {
                     return List.of(new Finding(
-                            Weight.FAILS, "Keys cannot be mapped: " + conflicts, KeyMapping.CONFLICT_ADVICE));
+                            Weight.FAILS,
+                            "The key mapping causes a conflict: " + conflicts,
+                            KeyMapping.CONFLICT_ADVICE));
                 }
             }
         }

@@ -29,9 +29,10 @@ public final class SelectionCheck {
         }
         return new Finding(
                 Weight.FAILS,
-                "The target contains a copy of " + (recorded == null ? KeySelection.ALL : recorded)
+                "Cannot resume with a different key selection. The target contains a copy of "
+                        + (recorded == null ? KeySelection.ALL : recorded)
                         + ", but a copy of " + requested
-                        + " was requested; expected the same selection, or additional --exclude patterns",
+                        + " was requested. Only --exclude patterns may be added",
                 "Restart with the same databases and patterns, or delete the target's keys that begin with "
                         + requested.metadataKeys().prefix() + " for a new full copy");
     }

@@ -108,8 +108,8 @@ final class ValueCompatibilityCheck {
         if (libraries > 0) {
             findings.add(new Finding(
                     Weight.FAILS,
-                    "The source has function libraries (" + libraries
-                            + "), but targets older than Redis 7.0 do not support functions",
+                    "The source has " + (libraries == 1 ? "1 function library" : libraries + " function libraries")
+                            + ", but targets older than Redis 7.0 do not support functions",
                     "Remove them at the source with FUNCTION DELETE, or choose a newer target"));
         }
         return findings;
@@ -264,18 +264,18 @@ final class ValueCompatibilityCheck {
                     ""));
         }
         firstKeyByWarning.forEach((warning, key) ->
-                findings.add(new Finding(Weight.WARNING, warning + ". One affected key is the " + key, "")));
+                findings.add(new Finding(Weight.WARNING, warning + ". This affects, for example, the " + key, "")));
         if (!scanErrors.isEmpty()) {
             findings.add(Finding.unchecked(
                     "Cannot check for values that the target does not support: " + scanErrors.get(0),
-                    "This check requires +scan +type +memory|usage +dump on the source. The copy itself"
-                            + " checks every value"));
+                    "This check requires +scan +type +memory|usage +dump on the source. Sync still"
+                            + " checks every value while copying"));
         }
         if (isIncomplete || skippedKeys > 0) {
             findings.add(Finding.unchecked(
-                    "Only a sample of the values was checked: scanned " + scannedKeys + " of " + totalKeys
-                            + " keys, and skipped " + skippedKeys + " of these as too large",
-                    "The copy itself checks every value in the snapshot before it writes any"));
+                    "Only a sample of the values was checked for compatibility with the target: scanned " + scannedKeys
+                            + " of " + totalKeys + " keys, and skipped " + skippedKeys + " of these as too large",
+                    "Sync checks every value in the snapshot before it writes to the target"));
         }
         if ((isIncomplete || skippedKeys > 0 || !scanErrors.isEmpty())
                 && keysWithExpiringFields > 0
@@ -285,12 +285,11 @@ final class ValueCompatibilityCheck {
             findings.add(new Finding(
                     isCertain ? Weight.FAILS : Weight.WARNING,
                     "The source reports " + CountText.of(keysWithExpiringFields, "hash key")
-                            + " with field TTLs (INFO), which the target does not support",
+                            + " with field TTLs, which the target does not support",
                     "Accept the loss with --lose field-expiry, or leave the keys out with --exclude"));
         }
         if (findings.isEmpty()) {
-            findings.add(
-                    new Finding(Weight.OK, "The source currently has no values that the target does not support", ""));
+            findings.add(new Finding(Weight.OK, "The target supports all values currently in the source", ""));
         }
         return findings;
     }

@@ -73,7 +73,8 @@ final class CopyProcesses implements AutoCloseable {
         long startNanos = nanoClock.getAsLong();
         progress.accept(
                 !isAnyRunning()
-                        ? "No sync is running, so it is unknown whether the source still accepts writes."
+                        ? "No sync process is running, so this command cannot check whether the source"
+                                + " still accepts writes."
                         : "Checking whether sync can reach the source. If sync has crashed or hangs, this takes"
                                 + " up to 10 s ...");
         long answeredNanos = startNanos;
@@ -118,7 +119,7 @@ final class CopyProcesses implements AutoCloseable {
                 lastReportNanos = nanoClock.getAsLong();
                 progress.accept(String.format(
                         Locale.ROOT,
-                        "Waiting for sync to apply the writes buffered in its spool: %,d bytes left ...",
+                        "Waiting for sync to apply the writes buffered in its spool directory: %,d bytes left ...",
                         unappliedBytes()));
             }
             Thread.sleep(POLL_MILLIS);

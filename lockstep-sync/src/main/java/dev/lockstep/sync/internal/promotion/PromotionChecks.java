@@ -54,16 +54,16 @@ final class PromotionChecks {
     static List<String> refuseSilentProcesses(CopyProcesses processes) {
         return processes.silentProcesses().stream()
                 .map(process -> "The " + process
-                        + " holds the lease on the target, but does not report whether it can reach the source."
-                        + " It may be an older version of sync, one that does not accept control requests, or"
-                        + " one that is in another cut-over. Stop it, or add --ignore-live-source")
+                        + " is syncing to the target, but does not report whether it can reach the source."
+                        + " It may run an older version, have control requests disabled, or be busy with"
+                        + " another cut-over. Stop that process, or add --ignore-live-source")
                 .toList();
     }
 
     static List<String> refuseUnappliedSpool(CopyProcesses processes) {
         return processes.backlog().bytes() == 0
                 ? List.of()
-                : List.of("Sync is making no progress applying the writes buffered in its spool ("
+                : List.of("Sync is making no progress applying the writes buffered in its spool directory ("
                         + processes.describeBacklog()
                         + "). Fix the cause and run this command again, or add --accept-incomplete to discard"
                         + " these writes");
@@ -72,8 +72,8 @@ final class PromotionChecks {
     /** @param mayFinish whether a running copy is still applying its spool */
     static String refuseIncomplete(boolean mayFinish) {
         return mayFinish
-                ? "The target has no complete copy yet, but sync may finish it from the data buffered"
-                        + " in its spool. Without --dry-run, the command waits for that"
+                ? "The target has no complete copy yet, but sync may complete it from the data"
+                        + " buffered on disk. Without --dry-run, this command waits for sync to apply that data"
                 : "The target has no complete copy, so any key may be missing or outdated. To promote"
                         + " it anyway, add --accept-incomplete";
     }
@@ -88,16 +88,17 @@ final class PromotionChecks {
             }
         }
         if (!selection.toString().equals(KeySelection.ALL.toString())) {
-            warnings.add("The copy selected or mapped keys (" + selection
-                    + "). Use the same options for verify, and the inverse options when copying back;"
-                    + " otherwise the reverse copy deletes the source's other keys");
+            warnings.add("The target was synced with key filters or mappings (" + selection
+                    + "). Pass the same options to verify. When syncing back, select only these keys"
+                    + " and reverse each mapping (a=b becomes b=a); otherwise all other keys on the"
+                    + " original source are deleted");
         }
         target.shardsWithSlots().stream()
                 .flatMap(shard -> shard.replicas().stream())
                 .filter(replica -> replica.promotable() && !ReplicaWait.canAcknowledge(replica))
                 .forEach(replica -> warnings.add("The target's replica " + replica.address()
-                        + " is not connected, and will receive the promotion marker only when it reconnects. Do"
-                        + " not let it become a primary before then"));
+                        + " is not connected, so it has no record of this promotion yet. Do not fail over"
+                        + " to it until it has reconnected"));
         return warnings;
     }
 }

@@ -97,7 +97,7 @@ public final class PromotionRun {
             if (firstFailureNanos == null || nowNanos - attemptNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
                 firstFailureNanos = nowNanos;
             } else if (nowNanos - firstFailureNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
-                throw new SyncException("The target has been failing for a minute: " + problem
+                throw new SyncException("Gave up after a minute of errors from the target: " + problem
                         + ". Do not switch the application yet. Run the command again");
             }
             if (!problem.equals(lastProblem)) {
@@ -159,7 +159,8 @@ public final class PromotionRun {
                             ? PromotionChecks.refuseLiveSource(processes)
                             : PromotionChecks.refuseSilentProcesses(processes));
         } else if (isSourceAlive && isRefused(inspect(primaries))) { // a drain would abort the arriving snapshot
-            refusals.add("The source is still reachable, so let sync finish its full copy");
+            refusals.add("Cannot promote the target: its full copy is incomplete, and the source is"
+                    + " still reachable. Wait for sync to finish the full copy");
         }
         if (!refusals.isEmpty() || options.isDryRun()) {
             return refusals;
@@ -212,9 +213,9 @@ public final class PromotionRun {
             throw new SyncException("The target has no copy" + (keys.isNamed() ? " named '" + keys.name() + "'" : "")
                     + (others.isEmpty()
                             ? " to promote: the key " + keys.recordsKey()
-                                    + " does not exist. Use the same --to and --copy-name as for sync. If you did, the"
-                                    + " target has lost or evicted that key"
-                            : " to promote, but it has the copies " + others + "; choose one with --copy-name"));
+                                    + " does not exist. Check that --to and --copy-name match those of sync. If they"
+                                    + " do, the target has lost or evicted that key"
+                            : " to promote. Pass one of these names with --copy-name: " + String.join(", ", others)));
         }
         StandbyState state = StandbyState.read(node, keys, mark);
         if (state == null) {
@@ -229,9 +230,10 @@ public final class PromotionRun {
                     + ", and nothing has been copied to it since");
             promotedAt = null;
         } else if (state.pending() == Pending.NONE) {
-            warnings.add("This repeats an earlier promotion. Nothing has been copied to the target since");
+            warnings.add("The target was already promoted, and nothing has been copied to it since");
         } else if (options.isDryRun()) {
-            warnings.add("A promotion began at " + mark.time() + ", and has not finished");
+            warnings.add("A promotion began at " + mark.time()
+                    + ", but has not finished. Run this command without --dry-run to finish it");
             promotedAt = null;
         } else {
             progress.accept("Finishing the promotion that began at " + mark.time() + " ...");
@@ -274,8 +276,7 @@ public final class PromotionRun {
 
     private void restoreExpiryTimes(TargetNodes writer, CopyContext context)
             throws RetryLaterException, InterruptedException {
-        progress.accept("The copy had not reached the live phase, so TTLs may be too long. Restoring the"
-                + " expiry times ...");
+        progress.accept("Restoring the original TTLs, which sync extends until it has caught up with the source ...");
         long[] scanned = {0};
         TargetKeyScan scan = new TargetSweep(writer, SlotSets.all(), context.selection())
                 .expiryScan((database, key, millis) -> {

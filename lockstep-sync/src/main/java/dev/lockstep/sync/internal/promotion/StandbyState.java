@@ -63,7 +63,7 @@ record StandbyState(List<Shard> shards, Pending pending) {
             ShardRecord held = record;
             String problem = switch (record.phase()) {
                 case COPY -> UNFINISHED;
-                case DIVERGED -> "sync detected that the target has diverged, and has not copied the data again";
+                case DIVERGED -> "the target diverged from the source, and has not been resynced";
                 case CATCH_UP, BEHIND, LIVE -> "";
             };
             boolean isTimeValid = false;

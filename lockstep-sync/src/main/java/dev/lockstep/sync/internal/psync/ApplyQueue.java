@@ -258,7 +258,8 @@ final class ApplyQueue<N> {
     void onCommitted(Transaction transaction) {
         SlotQueue queue = queueOf(transaction.slot());
         if (queue == null || !queue.inFlight) {
-            throw new IllegalStateException("Slot " + transaction.slot() + " has no transaction in progress");
+            throw new IllegalStateException(
+                    "Internal error: slot " + transaction.slot() + " has no transaction in" + " progress");
         }
         for (int i = 0; i < transaction.parts(); i++) {
             Part part = Objects.requireNonNull(queue.first);

@@ -231,8 +231,8 @@ final class CatchUp implements StreamApplier.Inspector {
             recordWriter.writePhase(ShardRecord.Phase.LIVE); // spares a promotion its scan
         }
         LOG.warn(
-                "Source shard {} is not sending data. Its keys on the target have been reset to their"
-                        + " original TTLs",
+                "Source shard {} is not sending data. Sync had extended the TTLs of its keys on the target while"
+                        + " catching up, and has now restored the original TTLs",
                 session.shardNumber());
     }
 
@@ -261,8 +261,9 @@ final class CatchUp implements StreamApplier.Inspector {
         if (isSilent && !hasWarnedOfRepairs) {
             context.warnings()
                     .accept("Source shard " + session.shardNumber()
-                            + " is not responding. Keys waiting to be copied again: " + keyCount
-                            + ". They may be missing or incomplete on the target; list them there with SMEMBERS '"
+                            + " is not responding, so sync cannot re-read keys that may be missing or incomplete on"
+                            + " the target (" + keyCount
+                            + " in total). List them on the target with SMEMBERS '"
                             + context.metadataKeys().suspectKeysKey() + "'");
         }
         hasWarnedOfRepairs = isSilent;

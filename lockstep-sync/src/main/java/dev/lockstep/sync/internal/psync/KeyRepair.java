@@ -273,7 +273,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     /** Drops the values that were read, and releases the stream. The keys are read again once the copy has caught up. */
     void suspend() {
         if (!pendingValues.isEmpty()) {
-            discardValues("the copy is lagging");
+            discardValues("sync is lagging");
         }
     }
 

@@ -99,7 +99,7 @@ final class KeyTranslator {
             List<byte[]> inOtherDatabase = source.existingKeys(otherDatabase, keys);
             List<byte[]> inBothDatabases = source.existingKeys(database, inOtherDatabase);
             if (!inBothDatabases.isEmpty()) {
-                throw new OperatorNeededException("The copy stopped because "
+                throw new OperatorNeededException("Sync stopped because "
                         + KeyConflicts.describeCollision(inBothDatabases.get(0), database, otherDatabase) + ". "
                         + KeyMapping.CONFLICT_ADVICE);
             }

@@ -61,9 +61,10 @@ final class LateWriteRepairs {
 
     static void warnOfSkippedPrecaution(CopyContext context, String reason) {
         context.warnings()
-                .accept("Some results of commands such as LMOVE, SUNIONSTORE and HINCRBY are not re-read from"
-                        + " the source, because " + reason
-                        + ". They can only differ if their input keys have a TTL; in that case, run lockstep verify");
+                .accept("Cannot check some results of commands such as LMOVE, SUNIONSTORE and HINCRBY against the"
+                        + " source, because " + reason
+                        + ". If such commands use keys with a TTL, the target may differ from the source; run"
+                        + " lockstep verify");
     }
 
     private boolean canRead(DatabaseKey key) throws InterruptedException {
@@ -80,9 +81,10 @@ final class LateWriteRepairs {
                 canReadSource = false;
                 session.context()
                         .warnings()
-                        .accept("Keys that expire on the target before a write reaches them may differ from the"
-                                + " source, because " + e.getMessage()
-                                + ". Grant the source user +dump +pexpiretime +memory|usage +multi +exec, and run"
+                        .accept("Cannot repair keys that expired on the target before a replicated write reached"
+                                + " them, because " + e.getMessage()
+                                + ". Such keys may differ from the source. Grant the source user +dump +pexpiretime"
+                                + " +memory|usage +multi +exec, and run"
                                 + " lockstep verify");
             } catch (RetryLaterException e) {
                 hasTestedRead = false;

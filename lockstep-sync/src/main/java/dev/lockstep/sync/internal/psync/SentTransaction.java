@@ -187,7 +187,7 @@ final class SentTransaction implements Consumer<Reply> {
      */
     private @Nullable String checkResults(List<Reply> results) {
         if (results.size() != replyCount - 2) {
-            return "the number of replies was " + results.size() + "; expected " + (replyCount - 2);
+            return "the number of replies to EXEC was " + results.size() + "; expected " + (replyCount - 2);
         }
         String execError = null;
         int index = 0;

@@ -109,7 +109,8 @@ final class ShardFullCopy implements AutoCloseable {
         session.progress().setPhase(record.phase());
         SnapshotFile snapshot = generation.snapshot();
         if (snapshot == null) {
-            throw new IllegalStateException("The snapshot was discarded before it was copied to the target");
+            throw new IllegalStateException(
+                    "Internal error: the snapshot was discarded before it was copied to" + " the target");
         }
         // Delete the partly built large values of an earlier attempt.
         new ValueWriter(session.primaries(), context)

@@ -131,7 +131,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
         Generation before = activeGeneration;
         activeGeneration = generation;
         if (before != null && before != generation) {
-            before.discard("it was replaced");
+            before.discard("a newer snapshot or replication stream replaced it");
         }
     }
 

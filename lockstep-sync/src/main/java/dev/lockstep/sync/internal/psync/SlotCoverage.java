@@ -157,7 +157,7 @@ final class SlotCoverage {
     private ShardState stateOf(int shardNumber) {
         ShardState state = states.get(shardNumber);
         if (state == null) {
-            throw new IllegalStateException("Unknown source shard " + shardNumber);
+            throw new IllegalStateException("Internal error: unknown source shard " + shardNumber);
         }
         return state;
     }

@@ -216,8 +216,7 @@ final class SnapshotChecks {
                 ? null
                 : session.reader().findMappingConflicts(context.selection());
         if (conflicts != null) {
-            throw new OperatorNeededException(
-                    "The copy stopped because " + conflicts + ". " + KeyMapping.CONFLICT_ADVICE);
+            throw new OperatorNeededException("Sync stopped because " + conflicts + ". " + KeyMapping.CONFLICT_ADVICE);
         }
     }
 

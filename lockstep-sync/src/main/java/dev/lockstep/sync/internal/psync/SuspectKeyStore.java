@@ -79,7 +79,7 @@ final class SuspectKeyStore {
             return DatabaseKey.of(Integer.parseInt(parts[1]), parts[2].getBytes(StandardCharsets.ISO_8859_1));
         } catch (NumberFormatException | IndexOutOfBoundsException e) {
             throw new OperatorNeededException("The set " + metadataKeys.suspectKeysKey()
-                    + " on the target has a member that Lockstep did not write. To start a new full copy,"
+                    + " on the target contains an invalid entry. To start a new full copy,"
                     + " delete the keys with the prefix " + metadataKeys.prefix());
         }
     }

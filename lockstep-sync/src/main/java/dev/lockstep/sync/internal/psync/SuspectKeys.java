@@ -102,7 +102,10 @@ final class SuspectKeys {
         commandKeys.forEach(key -> reports.add(new Report(key, missingFields)));
         if (logged.getAndIncrement() < MAX_LOGGED && !commandKeys.isEmpty()) {
             // Without the key's name, which may be a session's ID.
-            LOG.info("{}: {}; copying its key again", command.args().name(), mismatch.reason());
+            LOG.info(
+                    "Unexpected result of {}: {}; copying the key again from" + " the source",
+                    command.args().name(),
+                    mismatch.reason());
         }
     }
 

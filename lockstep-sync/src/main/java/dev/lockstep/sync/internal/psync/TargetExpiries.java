@@ -88,8 +88,8 @@ final class TargetExpiries {
         if (!hasLoggedOverflow && areEvictedKeysDue()) {
             hasLoggedOverflow = true;
             LOG.warn(
-                    "Source shard {} has more keys with a TTL than can be tracked in the heap. The copy"
-                            + " remains exact, but sends more commands to the target and re-reads new keys with a"
+                    "Source shard {} has more keys with a TTL than can be tracked in the heap. No data is lost, but"
+                            + " sync sends more commands to the target and re-reads new keys with a"
                             + " TTL from the source. Increase the heap (-Xmx) to avoid this",
                     session.shardNumber());
         }

@@ -50,9 +50,9 @@ final class CollectionBody implements PayloadBody {
         writeHeader(counted);
         this.length = counted.length();
         if (usesRedisExpiryEncoding() && maxExpiryMillis > MAX_REDIS_EXPIRY_MILLIS) {
-            throw new OperatorNeededException(value.type() + " has an element that expires at " + maxExpiryMillis
-                    + " ms, but the latest expiry time that Redis supports is " + MAX_REDIS_EXPIRY_MILLIS
-                    + ". Set an earlier expiry time, or leave the key out with --exclude.");
+            throw new OperatorNeededException("a field or member expires at Unix time " + maxExpiryMillis
+                    + " ms, but Redis does not support expiry times after the year 10889. Set an earlier expiry time,"
+                    + " or leave the key out with --exclude.");
         }
     }
 

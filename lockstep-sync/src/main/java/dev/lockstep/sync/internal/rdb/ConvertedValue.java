@@ -63,8 +63,8 @@ public final class ConvertedValue {
         RestoreEncoding encoding = RestoreEncoding.of(value.type(), target);
         requireAccepted(encoding);
         if (value.attributes().metadata() != null && !target.supports(KeyAttributes.METADATA_SINCE)) {
-            throw new OperatorNeededException(value.type() + " has module metadata (opcode 243), which requires "
-                    + KeyAttributes.METADATA_SINCE.firstRelease() + " or a later version of Redis; the target is "
+            throw new OperatorNeededException("the value has module metadata (opcode 243), which requires "
+                    + KeyAttributes.METADATA_SINCE.firstRelease() + " or later, but the target runs "
                     + target.describe() + ". Leave the key out with --exclude, or choose another target.");
         }
         PayloadBody body = PayloadBody.of(value, encoding.targetType());
@@ -72,9 +72,9 @@ public final class ConvertedValue {
                 .filter(loss -> !allowedLosses.contains(loss))
                 .toList();
         if (!refused.isEmpty()) {
-            throw new OperatorNeededException(value.type() + " has "
+            throw new OperatorNeededException("the value (RDB type " + value.type().code + ") has "
                     + refused.stream().map(Loss::description).collect(Collectors.joining(" and "))
-                    + ", which the target does not support: it is " + target.describe() + ". Accept the loss with "
+                    + ", which the target, " + target.describe() + ", does not support. Accept the loss with "
                     + refused.stream()
                             .map(loss -> "--lose " + loss.optionValue())
                             .collect(Collectors.joining(" "))

@@ -88,7 +88,7 @@ public final class DumpPayload {
     /** The failure for a target that has no functions. */
     public static OperatorNeededException librariesRefused(RestoreEncoding encoding) {
         return new OperatorNeededException("The function libraries cannot be copied: " + encoding.refusal()
-                + " Remove them at the source with FUNCTION DELETE, or choose a newer target.");
+                + " Delete the libraries on the source with FUNCTION DELETE, or choose a newer target.");
     }
 
     /** Whether a module may refuse the payload. The old value must then outlive the RESTORE, so it cannot be unlinked first. */

@@ -75,8 +75,8 @@ sealed interface LazyString {
                     return string.copy();
                 }
             }
-            throw new OperatorNeededException("part of the value exceeds the " + (MAX_BYTES >> 20)
-                    + " MB that sync can decompress at once. Leave the key out with --exclude, or copy to a"
+            throw new OperatorNeededException("part of the value is larger than " + (MAX_BYTES >> 20)
+                    + " MB, the most that sync can decompress at once. Leave the key out with --exclude, or copy to a"
                     + " server that accepts the value without conversion.");
         }
     }

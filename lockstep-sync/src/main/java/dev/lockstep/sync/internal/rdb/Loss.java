@@ -6,18 +6,22 @@ import java.util.Locale;
 /** A part of a value that an older target cannot hold. A copy stops at it, unless the user has allowed the loss with {@code --lose}. */
 public enum Loss {
     /** Fields of a hash no longer expire. */
-    FIELD_EXPIRY("fields that expire", "They expire on the target only while sync is running; after that they persist"),
+    FIELD_EXPIRY(
+            "hash field TTLs",
+            "The fields expire on the target only while sync is running; after that they never" + " expire"),
     /** Members of a set no longer expire. */
     MEMBER_EXPIRY(
-            "members that expire", "They expire on the target only while sync is running; after that they persist"),
+            "set member TTLs",
+            "The members expire on the target only while sync is running; after that they never" + " expire"),
     /** Entries of a stream that a consumer released with XNACK. */
     RELEASED_ENTRIES(
-            "pending entries that XNACK released",
-            "They remain pending, for the consumer " + Loss.STAND_IN_CONSUMER
-                    + " or for the consumer that released them, until claimed with XAUTOCLAIM or XCLAIM"),
+            "pending stream entries released by XNACK",
+            "On the target they stay assigned to the consumer " + Loss.STAND_IN_CONSUMER
+                    + " or to the consumer that released them, until claimed with XAUTOCLAIM or XCLAIM"),
     /** The IDs with which XADD … IDMP detects a duplicate message. */
     DUPLICATE_IDS(
-            "deduplication IDs of XADD IDMP", "The target will add a duplicate entry if a producer resends a message");
+            "stream deduplication IDs (XADD IDMP)",
+            "The target will add a duplicate entry if a producer resends a" + " message");
 
     /** Gets the entries that XNACK released: older servers know no pending entry without a consumer, and Valkey refuses one. */
     public static final String STAND_IN_CONSUMER = "lockstep-released";
@@ -37,7 +41,8 @@ public enum Loss {
 
     /** Says that the loss happened. It names no key, so that it is shown once. */
     public String warning() {
-        return "The source has " + description + ", which the target does not support (--lose " + optionValue() + "). "
+        return "The source has " + description + ", which the target does not support (accepted with --lose "
+                + optionValue() + "). "
                 + effect;
     }
 
@@ -54,6 +59,7 @@ public enum Loss {
             }
         }
         throw new IllegalArgumentException("Invalid value '" + optionValue + "' for --lose: expected one of "
-                + Arrays.stream(values()).map(Loss::optionValue).toList());
+                + String.join(
+                        ", ", Arrays.stream(values()).map(Loss::optionValue).toList()));
     }
 }

@@ -147,15 +147,16 @@ public final class RawValue {
 
     private void requireInMemory(RestoreEncoding encoding) {
         if (!inWindow || !isRestorableAsIs(encoding)) {
-            throw new IllegalStateException(
-                    "A value of " + length() + " bytes is not available as " + encoding.targetType());
+            throw new IllegalStateException("Internal error: a value of " + length()
+                    + " bytes is not buffered in memory as " + encoding.targetType());
         }
     }
 
     /** Its payload, whatever its size, to be read from the snapshot. Requires {@link #isRestorableAsIs}. */
     public RestorePayload payload(RestoreEncoding encoding) {
         if (!isRestorableAsIs(encoding)) {
-            throw new IllegalStateException(type + " has to be converted to " + encoding.targetType());
+            throw new IllegalStateException(
+                    "Internal error: " + type + " was not converted to " + encoding.targetType());
         }
         return new RestorePayload(snapshot, encoding, startPosition, window.position());
     }

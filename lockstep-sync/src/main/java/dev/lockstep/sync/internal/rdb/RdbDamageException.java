@@ -15,7 +15,7 @@ public final class RdbDamageException extends RuntimeException {
         String reason = getMessage() + ", " + location;
         return new OperatorNeededException(
                 "The snapshot is truncated or corrupt: " + reason
-                        + ". Restart the copy; if it fails at the same position, check the source's snapshot"
+                        + ". Restart the sync; if it fails at the same position, check the source's snapshot"
                         + " with redis-check-rdb.",
                 reason,
                 this);

@@ -34,8 +34,8 @@ public record RdbFormat(int version) {
         String magic = new String(data, from, MAGIC_BYTES, ISO_8859_1);
         if (magic.startsWith("VCS")) {
             throw new OperatorNeededException(
-                    "The snapshot begins with 'VCS', so it is a compressed file of Valkey 9.2 or later;"
-                            + " expected REDIS or VALKEY and a version. sync cannot decompress it: disable"
+                    "The snapshot uses the compressed format of Valkey 9.2 or later (header 'VCS'), which sync cannot"
+                            + " read. Disable"
                             + " whole-file snapshot compression on the source.");
         }
         if (!magic.matches("REDIS[0-9]{4}|VALKEY[0-9]{3}")) {

@@ -205,7 +205,7 @@ public final class RdbSplitter {
             }
         }
         String detail = "byte " + position + ", " + location + ": found " + explanation;
-        return new OperatorNeededException("The snapshot cannot be copied beyond " + detail, "at " + detail, null);
+        return new OperatorNeededException("Cannot parse the snapshot at " + detail, "at " + detail, null);
     }
 
     private void readKey() throws IOException, InterruptedException {
@@ -278,7 +278,7 @@ public final class RdbSplitter {
                     "Snapshot checksum mismatch at byte " + position + " (stored " + Long.toHexString(stored)
                             + ", computed " + Long.toHexString(computed)
                             + "): the data was corrupted in transit or on disk. The data copied from it cannot be"
-                            + " trusted; restart the copy.",
+                            + " trusted. Restart the sync.",
                     damage.getMessage() + ", " + describePosition(),
                     damage);
         }

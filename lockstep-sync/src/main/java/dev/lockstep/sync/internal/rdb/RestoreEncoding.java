@@ -25,12 +25,10 @@ public record RestoreEncoding(
                 return new RestoreEncoding(targetType, targetType.since().version(), null);
             }
         }
-        String needed = type.since().isValkey()
-                ? "it requires " + type.since().firstRelease() + " or a later version"
-                : "it requires " + type.since().firstRelease() + " or a later version"
-                        + (target.isValkey() ? " of Redis, not Valkey" : "");
+        String needed = type.since().firstRelease() + " or later"
+                + (target.isValkey() && !type.since().isValkey() ? " (not Valkey)" : "");
         return new RestoreEncoding(
-                type, 0, type + " cannot be restored: " + needed + "; the target is " + target.describe() + ".");
+                type, 0, type + " requires " + needed + ", but the target runs " + target.describe() + ".");
     }
 
     /**
@@ -46,8 +44,8 @@ public record RestoreEncoding(
                     refusals.add(encoding);
                 }
                 type.possibleLossesAs(encoding.targetType())
-                        .forEach(loss -> refusals.add(
-                                new RestoreEncoding(type, 0, type + " needs --lose " + loss.optionValue() + ".")));
+                        .forEach(loss -> refusals.add(new RestoreEncoding(
+                                type, 0, type + " can be copied only with --lose " + loss.optionValue() + ".")));
             }
         }
         return refusals;

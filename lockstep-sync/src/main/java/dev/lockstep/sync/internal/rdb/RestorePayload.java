@@ -115,8 +115,8 @@ public final class RestorePayload {
         int read = snapshot.read(position, destination);
         if (read < 1) {
             throw new OperatorNeededException(
-                    "The snapshot ends at byte " + position + ", inside a value that previously extended to byte " + to
-                            + ". It was truncated after it was first read: restart the copy.");
+                    "The snapshot file was truncated while it was being read: it ends at byte " + position
+                            + ", inside a value that extends to byte " + to + ". Restart the sync.");
         }
         crc = Crc64.update(crc, filled.limit(filled.position() + read));
         out.writerIndex(out.writerIndex() + read);

@@ -21,7 +21,7 @@ public interface SnapshotBytes {
         while (into.hasRemaining()) {
             int read = read(at, into);
             if (read < 0) {
-                throw new IOException("The snapshot ends within a value that was complete when it was first read");
+                throw new IOException("Unexpected end of the snapshot file: it was truncated while it was being read");
             }
             at += read;
         }

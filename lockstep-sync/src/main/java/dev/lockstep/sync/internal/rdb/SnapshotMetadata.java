@@ -74,7 +74,8 @@ public final class SnapshotMetadata {
     /** Its RDB format; known once the first item was read. */
     public RdbFormat format() {
         if (format == null) {
-            throw new IllegalStateException("The snapshot header has not been read yet");
+            throw new IllegalStateException(
+                    "Internal error: the RDB version was requested before the snapshot header" + " was read");
         }
         return format;
     }

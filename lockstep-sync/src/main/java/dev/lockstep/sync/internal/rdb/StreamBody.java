@@ -53,7 +53,7 @@ final class StreamBody implements PayloadBody {
         StreamScanner scanner = new StreamScanner(value.open(), true);
         scanner.skip(value.type());
         if (!scanner.hasRecordedAll()) {
-            throw new OperatorNeededException(value.type() + " has too many groups and consumers to be rewritten as "
+            throw new OperatorNeededException("the stream has too many groups and consumers to be converted to "
                     + targetType + ". Leave the key out with --exclude, or copy to a newer server.");
         }
         long start = withMessages ? 0 : scanner.groupsPosition();

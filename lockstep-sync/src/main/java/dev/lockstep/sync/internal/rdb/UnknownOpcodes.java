@@ -5,7 +5,7 @@ final class UnknownOpcodes {
 
     private static final String UPGRADE =
             "Upgrade the source to a stable version, or delete the data written by the release"
-                    + " candidate, and restart the copy.";
+                    + " candidate, and restart the sync.";
 
     private UnknownOpcodes() {}
 
@@ -19,8 +19,8 @@ final class UnknownOpcodes {
                                 + UPGRADE;
             case 242 ->
                 format.isValkey()
-                        ? "byte 242, a command embedded in the snapshot. Valkey 9.2 sends these only to"
-                                + " replicas that request them, which sync does not. Connect to the source directly,"
+                        ? "byte 242, a command embedded in the snapshot. Valkey 9.2 sends these only on request, and"
+                                + " sync did not request them. Connect to the source directly,"
                                 + " without a proxy."
                         : unknown(code, format);
             case 246 -> "byte 246, a function library written by a release candidate of Redis 7.0. " + UPGRADE;
@@ -31,6 +31,6 @@ final class UnknownOpcodes {
     private static String unknown(int code, RdbFormat format) {
         return (code < 240 ? "type byte " : "byte ") + code + ", which is unknown in snapshots of "
                 + format.releases()
-                + ". The rest of the snapshot cannot be parsed. Use a version of Lockstep that supports it.";
+                + ". Upgrade Lockstep to a version that supports this server.";
     }
 }

@@ -83,8 +83,8 @@ final class ValueCommands {
             case SET -> "SADD";
             case SORTED_SET -> "ZADD";
             case HASH -> "HSET";
-            case STRING -> throw tooLarge("APPEND has the same limit");
-            case STREAM, OTHER -> throw tooLarge("sync cannot write this type with individual commands");
+            case STRING -> throw tooLarge("it cannot be written in parts, because the limit also applies to APPEND");
+            case STREAM, OTHER -> throw tooLarge("this type cannot be written in parts");
         };
     }
 
@@ -182,8 +182,8 @@ final class ValueCommands {
     OperatorNeededException tooLarge(String reason) {
         return new OperatorNeededException(value.type() + " exceeds the target's payload limit of " + maxArgumentBytes
                 + " bytes, and " + reason
-                + ". Raise proto-max-bulk-len and client-query-buffer-limit on the target and grant"
-                + " +config|get there, or leave the key out with --exclude.");
+                + ". Raise proto-max-bulk-len and client-query-buffer-limit on the target (sync needs +config|get to"
+                + " read them), or leave the key out with --exclude.");
     }
 
     private static byte[] id(long millis, long sequence) {

@@ -42,8 +42,7 @@ public final class PsyncName {
 
     private static String checked(String name) {
         if (name.isBlank()) {
-            throw new IllegalArgumentException(
-                    "The PSYNC command name must not be empty; expected the name configured on the source");
+            throw new IllegalArgumentException("The PSYNC command name must not be empty");
         }
         return name.strip();
     }

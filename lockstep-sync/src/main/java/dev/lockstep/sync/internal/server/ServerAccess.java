@@ -175,7 +175,7 @@ public final class ServerAccess implements AutoCloseable {
         shards().stream()
                 .flatMap(Shard::nodes)
                 .filter(node -> !node.reachable())
-                .forEach(node -> disconnector.close(node.address(), "it is not responding"));
+                .forEach(node -> disconnector.close(node.address(), "the server is unreachable"));
     }
 
     /** Opens a short-lived connection to a node. */

@@ -108,7 +108,7 @@ public final class ServerConnection implements AutoCloseable {
             return "";
         }
         if (failure.text().matches("(?s).*access.* keys?\\b.*")) {
-            return "; grant the user access to the data keys, and to the keys of Lockstep with ~lockstep:*";
+            return "; grant the user access to the data keys and to Lockstep's metadata keys (~lockstep:*)";
         }
         String name =
                 command.argEquals(0, "CLIENT") && command.argCount() > 1 ? "CLIENT " + command.text(1) : command.name();

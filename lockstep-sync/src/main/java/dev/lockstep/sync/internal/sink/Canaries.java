@@ -136,7 +136,7 @@ public final class Canaries {
         if (replies == null && nowNanos - lastPollNanos >= POLL_NANOS) {
             if (!expectedValue.equals(computeValue())) {
                 throw new DivergenceException(
-                        "the target server has changed, and it is unknown which writes the new server has");
+                        "the target server was replaced, and the new server may be missing writes");
             }
             lastPollNanos = nowNanos;
             pendingPoll = send("HGET", field);

@@ -84,23 +84,23 @@ public final class CopyRegistry {
             if (!metadataKeys.isNamed()) {
                 return entries.isEmpty()
                         ? null
-                        : "The target holds the named copies " + entries.keySet()
-                                + ", whose keys this copy could delete. Name this copy too, with --copy-name. If the"
-                                + " others are no longer used, " + removalAdvice(entries.keySet());
+                        : "The target is used by other syncs (--copy-name " + String.join(", ", entries.keySet())
+                                + "), whose keys this sync could delete. Give this sync its own --copy-name. If the"
+                                + " other syncs are no longer used, " + removalAdvice(entries.keySet());
             }
             if (hasUnnamed) {
-                return "The target holds a copy without a name, which cannot be combined with --copy-name."
-                        + " Stop that copy, delete the target's keys with the prefix " + MetadataKeys.PREFIX
-                        + ", and restart it with a name too";
+                return "Cannot use --copy-name: the target is used by another sync that has no name. Stop that sync,"
+                        + " delete the target's keys with the prefix " + MetadataKeys.PREFIX
+                        + ", and restart that sync with its own --copy-name";
             }
             for (String name : otherNames(metadataKeys)) {
                 String other = String.valueOf(entries.get(name));
                 String example = SelectionOverlap.findCollision(selection, selectionOf(name, other));
                 if (example != null) {
-                    return "The copy '" + metadataKeys.name() + "' could write the same keys as the copy '" + name
-                            + "' (" + other + "): " + example + ". Separate them with --map-prefix, such as ="
+                    return "The sync '" + metadataKeys.name() + "' could write the same keys as the sync '" + name
+                            + "' (" + other + "): " + example + ". Separate them with a prefix (--map-prefix ="
                             + metadataKeys.name()
-                            + ":, with --databases and --map-database, or with --include and --exclude. If '" + name
+                            + ":), with --databases and --map-database, or with --include and --exclude. If '" + name
                             + "' is no longer used, " + removalAdvice(Set.of(name));
                 }
             }
@@ -117,8 +117,8 @@ public final class CopyRegistry {
                 return KeySelection.parse(entry.substring(0, entry.indexOf(SOURCE_SEPARATOR)));
             } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
                 throw new OperatorNeededException(
-                        "Cannot parse the target's entry for the copy '" + name + "': \"" + entry
-                                + "\". Use the Lockstep version that started that copy. If it is no longer used, "
+                        "Cannot parse the target's entry for the sync '" + name + "': \"" + entry
+                                + "\". Use the Lockstep version that started that sync. If it is no longer used, "
                                 + removalAdvice(Set.of(name)),
                         e);
             }

@@ -82,10 +82,11 @@ public record CutOverMark(KeySelection selection, Instant time, String copyName,
         return marks.stream()
                 .filter(mark -> mark.conflictsWith(options) && mark.time.isAfter(options.overwritesCutOverUpTo))
                 .max(Comparator.comparing(CutOverMark::time))
-                .map(mark -> "A cut-over ended the copy from " + mark.source + " to this target at " + mark.time
-                        + ", so the application may be using the target, and a new copy would overwrite its"
-                        + " writes. Nothing was overwritten. Remove this sync from its process supervisor. To"
-                        + " overwrite the target, add --overwrite-cut-over " + mark.time)
+                .map(mark -> "Cannot sync: a cut-over from " + mark.source + " to this target completed at "
+                        + mark.time
+                        + ", and syncing would overwrite what the application has written since. Nothing was"
+                        + " overwritten. Remove this sync from its process supervisor. To overwrite the target, add"
+                        + " --overwrite-cut-over " + mark.time)
                 .orElse(null);
     }
 }

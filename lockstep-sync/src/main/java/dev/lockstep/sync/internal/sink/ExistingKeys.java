@@ -63,8 +63,8 @@ public final class ExistingKeys {
         KeyCounter counter = count(Integer.MAX_VALUE);
         if (counter.hasStagedKeys) {
             context.warnings()
-                    .accept("An unfinished load has left keys with the prefix lockstep:load: on the target. Run"
-                            + " the load again to remove them");
+                    .accept("An interrupted restore or file import has left temporary keys (lockstep:load:*) on the"
+                            + " target. Run that command again to remove them");
         }
         if (counter.example != null) {
             throw new SyncException("The target already has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
@@ -121,7 +121,8 @@ public final class ExistingKeys {
             context.warnings()
                     .accept(String.format(
                             Locale.ROOT,
-                            "--existing replace first deletes existing keys on the target (%s%,d), such as '%s'",
+                            "--existing replace first deletes existing keys on the target (%s%,d in total), such"
+                                    + " as '%s'",
                             counter.keys < MAX_COUNTED_KEYS ? "" : "at least ",
                             counter.keys,
                             counter.example));
@@ -147,13 +148,13 @@ public final class ExistingKeys {
             if (unselectedCount[0] == 0) {
                 return;
             }
-            countText = String.format(Locale.ROOT, "%,d", unselectedCount[0]);
+            countText = String.format(Locale.ROOT, "%,d in total", unselectedCount[0]);
         } catch (RetryLaterException | OperatorNeededException e) {
-            countText = "all"; // the flush works even if a scan does not
+            countText = "number unknown"; // the flush works even if a scan does not
         }
         context.warnings()
                 .accept("--existing wipe also deletes target keys outside the selection (" + countText
-                        + " in total). --existing replace leaves them unchanged");
+                        + "). Use --existing replace to keep them");
     }
 
     /**

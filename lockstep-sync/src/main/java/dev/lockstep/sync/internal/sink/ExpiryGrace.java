@@ -38,8 +38,9 @@ public final class ExpiryGrace {
         }
         if (hasGrace(expireAtMillis)) {
             throw new OperatorNeededException(
-                    "A key expires at " + expireAtMillis + " ms, more than 35,000 years from now; the limit is "
-                            + GRACE_MILLIS + ". Shorten or remove its TTL");
+                    "Cannot copy a key that expires more than 35,000 years from now. Shorten or remove the TTL of the"
+                            + " key whose PEXPIRETIME is "
+                            + expireAtMillis);
         }
         return expireAtMillis + GRACE_MILLIS;
     }

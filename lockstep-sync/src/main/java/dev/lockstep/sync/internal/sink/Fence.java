@@ -89,9 +89,9 @@ public final class Fence {
             String refusal = usesPermits ? permits.enforce(writer, primary, writer.clientName()) : null;
             if (refusal != null) {
                 warnings.accept("Target node " + primary.address()
-                        + " does not allow sync to close connections with CLIENT LIST and CLIENT KILL, and " + refusal
-                        + ". A write that is delayed in the network after a lost connection may therefore be"
-                        + " applied twice or overwrite a newer one. Grant +client|list +client|kill, or +watch;"
+                        + " rejects CLIENT LIST or CLIENT KILL, and " + refusal
+                        + ". After a reconnect, a delayed write from the old connection may therefore be applied"
+                        + " twice or overwrite a newer value. Grant +client|list +client|kill, or +watch;"
                         + " otherwise run lockstep verify after each lost connection");
             }
         }

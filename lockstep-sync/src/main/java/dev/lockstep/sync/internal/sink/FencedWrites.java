@@ -249,7 +249,8 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         failedCheck = null;
         receiver.accept(result);
         if (failure != null && !(result instanceof Reply.Failure)) {
-            close("the server rejected the fencing check that guards each write: " + failure.text());
+            close("the target rejected the check that protects against stale writes from old connections: "
+                    + failure.text());
         }
     }
 

@@ -57,8 +57,8 @@ public final class FunctionLibraries {
         Set<String> known = new HashSet<>();
         for (String name : names) {
             if (name == null) {
-                LOG.warn("Not deleting function libraries that exist only on the target: a library on the"
-                        + " source has no name");
+                LOG.warn("Not deleting function libraries that exist only on the target: cannot determine the name of"
+                        + " a library on the source");
                 return;
             }
             known.add(name);

@@ -31,13 +31,13 @@ public final class LargeKeyFailures {
         if (bytes < LARGE_BYTES || !cause.isUnanswered()) {
             return cause;
         }
-        String keyDescription = String.format(Locale.ROOT, "%s, about %,d MiB", key, Math.max(1, bytes >> 20));
+        String keyDescription = String.format(Locale.ROOT, "%s of about %,d MiB", key, Math.max(1, bytes >> 20));
         if (failureCounts.merge(key, 1, Integer::sum) < MAX_ATTEMPTS) {
             return new RetryLaterException(
                     Message.of("sync.target.large-key-failed", keyDescription, Message.from(cause)));
         }
         throw new OperatorNeededException(
-                MAX_ATTEMPTS + " attempts to copy the " + keyDescription + ", have failed; last error: "
+                "Cannot copy the " + keyDescription + " after " + MAX_ATTEMPTS + " attempts; last error: "
                         + cause.getMessage()
                         + ". If the server needs more time for this value, raise the timeout in its URI. If it"
                         + " closes the connection, raise its client-output-buffer-limit (source), or its"

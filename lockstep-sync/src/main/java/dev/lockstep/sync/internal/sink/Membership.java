@@ -76,7 +76,7 @@ public final class Membership {
         if (ownAssignment == null) {
             return stored == null || stored.isEnded()
                     ? null
-                    : "This process no longer copies to the target: the copy is now split among sync"
+                    : "This process no longer copies to the target: the work is now split among sync"
                             + " processes started with --member (" + stored.memberCount() + " in total)";
         }
         // A member whose assignment is missing: there was a cut-over, a takeover or a flush.
@@ -95,9 +95,9 @@ public final class Membership {
         }
         return ownAssignment.equals(stored)
                 ? null
-                : "Member " + options.member
-                        + " no longer copies to the target: another process has taken over or ended the copy."
-                        + " Restart this process to continue the copy";
+                : "Sync process " + options.member
+                        + " no longer copies to the target: another process has taken over or ended the sync. Restart"
+                        + " this process to resume";
     }
 
     /** Stores a new assignment. The caller holds the lease of the whole copy, and has ended the previous assignment. */
@@ -215,8 +215,9 @@ public final class Membership {
 
     private static String conflictMessage(SlotAssignment assignment, String holder, CopyOptions options) {
         String difference = assignment.describeMismatch(options.eventualMember(), options);
-        return "The " + holder + " copies to this target " + (difference == null ? "from another source" : difference)
-                + ". All members must use the same options. To change the options or the copy mode, stop"
-                + " all members first";
+        return "Sync " + holder + " is already copying to this target "
+                + (difference == null ? "from another source" : difference)
+                + ". All sync processes must use the same source and options. To change them, stop all sync"
+                + " processes first";
     }
 }

@@ -71,10 +71,10 @@ public final class SharedLibraries {
                                 && !Arrays.equals(library.field("library_code").bytes(), code));
         return differs
                 ? "The function library '" + name
-                        + "' on the target differs from the source's, and was not created by the copy '"
+                        + "' on the target differs from the source's, and was not created by the sync '"
                         + metadataKeys.name()
                         + "'. Make both identical, or run FUNCTION DELETE on the target if the library is"
-                        + " unused, and start again"
+                        + " unused, and restart sync"
                 : null;
     }
 
@@ -90,7 +90,7 @@ public final class SharedLibraries {
         }
         if (command.argEquals(1, "RESTORE")) {
             throw new DivergenceException(
-                    "the source ran FUNCTION RESTORE, and the target has function libraries from other copies");
+                    "the source ran FUNCTION RESTORE, and the target has function libraries from other syncs");
         }
         if (!command.argEquals(1, "LOAD")) {
             return false;

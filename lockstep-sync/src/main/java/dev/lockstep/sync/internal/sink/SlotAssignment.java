@@ -65,8 +65,8 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
     /** Describes for the user how this member and its options differ from the assignment; null if they do not. */
     public @Nullable String describeMismatch(Member member, CopyOptions options) {
         if (member.count() != memberCount()) {
-            return "as one of " + memberCount() + " members, and this process "
-                    + (member.isOnly() ? "has no --member" : "is member " + member);
+            return "as one of " + memberCount() + " sync processes, but this process "
+                    + (member.isOnly() ? "has no --member" : "has --member " + member);
         }
         String memberOptions = sharedOptionsOf(options);
         return sharedOptions.equals(memberOptions)
@@ -87,7 +87,7 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
             throw new OperatorNeededException(
                     "Cannot parse the key " + metadataKeys.slotAssignmentKey()
                             + " on the target. Use the Lockstep version that wrote it. Or, to start a new full copy,"
-                            + " stop all members and delete the keys with the prefix " + metadataKeys.prefix(),
+                            + " stop all sync processes and delete the keys with the prefix " + metadataKeys.prefix(),
                     e);
         }
     }

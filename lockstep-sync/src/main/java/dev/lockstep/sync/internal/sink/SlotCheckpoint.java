@@ -28,8 +28,9 @@ public record SlotCheckpoint(long copyId, long offset) {
         } catch (NumberFormatException e) {
             throw new OperatorNeededException(
                     "Invalid checkpoint \"" + stored
-                            + "\" on the target; expected COPY:OFFSET. Another client has written to a key with the"
-                            + " prefix " + metadataKeys.prefix() + ". Delete these keys to start a new full copy",
+                            + "\" on the target; expected ID:OFFSET. Another client has written to a key with the"
+                            + " prefix " + metadataKeys.prefix() + ". Delete all keys with that prefix to start a new"
+                            + " full copy",
                     e);
         }
     }

@@ -130,9 +130,9 @@ public final class SourceLossGuard {
         }
         if (hasRecordedLoss()) {
             throw new SourceLostDataException(
-                    "The copy to this target was stopped because its source had lost its data, and this is"
-                            + " a different source. Nothing was deleted: the target may hold the only remaining"
-                            + " copy. To overwrite it with this source anyway, start with --accept-loss");
+                    "Cannot sync from a different source: the previous source lost its data, so the target may hold"
+                            + " the only remaining copy. Nothing was deleted. To overwrite it with this source"
+                            + " anyway, start with --accept-loss");
         }
         return configuredAddress.equals(metadata.read(Field.SOURCE));
     }

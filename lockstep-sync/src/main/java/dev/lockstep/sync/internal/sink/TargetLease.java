@@ -170,14 +170,14 @@ public final class TargetLease {
         // A member holds the lease of the whole copy only to assign the slots, and then releases it.
         boolean isAssigningSlots = options.assigningMember != null && holder != null && holder.contains(MEMBER_LABEL);
         if (isRenewed && !isAssigningSlots) {
-            throw new OperatorNeededException("Another process copies to this target"
+            throw new OperatorNeededException("Another process is copying to this target"
                     + (metadataKeys.isNamed() ? " under the name '" + metadataKeys.name() + "'" : "")
-                    + (options.member.isOnly() ? "" : " as member " + options.member) + ": " + holder
+                    + (options.member.isOnly() ? "" : " with --member " + options.member) + ": " + holder
                     + ". Stop that process first"
-                    + (options.member.isOnly() ? "" : ", or give this process a different member number"));
+                    + (options.member.isOnly() ? "" : ", or give this process a different --member index"));
         }
         if (isRenewed) {
-            LOG.info("Waiting for the {}, which prepares the target for all members", holder);
+            LOG.info("Waiting for sync {} to prepare the target for all sync processes", holder);
         }
         Thread.sleep(LeaseRenewalDetector.POLL_MILLIS);
     }
@@ -190,7 +190,8 @@ public final class TargetLease {
                 throw new RetryLaterException("another command is already promoting the target");
             }
             lostReason = isPromoted
-                    ? "cut-over --source-lost has ended this copy. Remove this sync from its process supervisor"
+                    ? "Sync has stopped, because the target was promoted with cut-over --source-lost. Remove this"
+                            + " sync from its process supervisor"
                     : rejection;
             throwIfLost();
         }
@@ -236,13 +237,14 @@ public final class TargetLease {
             if (!hasOwnDataId(node) && !knownServers.matches(TargetIdentity.ofServers(node, target.isSharded()))) {
                 stopIfRejected(
                         node,
-                        node + " has no record of this copy, and is the target of another copy; expected the same"
-                                + " server as before. Check which server the target address points to");
+                        "Target node " + node + " is not the same server as before, and is used by another sync."
+                                + " Check which server the target address points to");
             }
             stopIfRejected(
                     node,
                     "This process no longer copies to the target: " + (holder == null ? "a newer process" : holder)
-                            + " took over, because this process was stalled or disconnected until its lease expired");
+                            + " took over, because this process was stalled or disconnected until its write lock on"
+                            + " the target expired");
         }
         node.call("PEXPIRE", leaseKey, LEASE_MILLIS);
         stopIfRejected(node, membership.recheck(node));
@@ -286,7 +288,7 @@ public final class TargetLease {
                 && !isRecognisedAsTarget(node, servers)) {
             stopIfRejected(
                     node,
-                    node + " has no record of this copy, and holds other data; expected the same server as before. "
+                    "Target node " + node + " is not the same server as before, and holds other data. "
                             + pin.overwriteAdvice());
         }
         knownServers = servers; // set before writing, or another thread would take those keys for foreign data

@@ -90,7 +90,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     public ServerLink link() {
-        return Objects.requireNonNull(link, "Not connected");
+        return Objects.requireNonNull(link, "Not connected to the target node");
     }
 
     /** How many bytes may be unanswered. The first call registers this node for a share of the source shard's request budget. */

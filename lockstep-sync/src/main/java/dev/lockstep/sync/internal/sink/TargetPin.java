@@ -82,8 +82,9 @@ public final class TargetPin {
                 && node.call("HGETALL", options.selection.metadataKeys().recordsKey())
                         .elements()
                         .isEmpty()) {
-            return node + " holds keys, and a different deployment responds at " + strays
-                    + "; --pin-target requires a single deployment. Remove the wrong addresses from the"
+            return "The target URI lists different deployments: " + node + " holds keys, and does not belong with "
+                    + strays
+                    + ". --pin-target requires a single deployment. Remove the wrong addresses from the"
                     + " target URI";
         }
         // The keys are read first: a process that refills the target stores its IDs before any key.
@@ -92,12 +93,13 @@ public final class TargetPin {
                 || pinned.matches(withStoredIds(TargetIdentity.ofServers(node, target.isSharded()), node))) {
             return null;
         }
-        return node + " is not the pinned target (--pin-target), and holds keys; expected the same"
-                + " deployment as before. Check which server the target address points to. " + overwriteAdvice();
+        return node + " is not the target that --pin-target recorded, and already holds keys. Check which server the"
+                + " target address points to. " + overwriteAdvice();
     }
 
     String overwriteAdvice() {
-        return "To overwrite it, " + (options.pinsTarget ? "delete " + file + " and " : "") + "start again";
+        return "To overwrite that server's data, " + (options.pinsTarget ? "delete " + file + " and " : "")
+                + "restart sync";
     }
 
     synchronized OptionalLong dataId() {
@@ -123,7 +125,7 @@ public final class TargetPin {
     public synchronized void activate() {
         active = options.pinsTarget;
         if (active && pinned == null) {
-            LOG.info("The target is not yet pinned for these addresses. Recording its identity in {}", file);
+            LOG.info("First use of --pin-target with these addresses; recording the target's identity in {}", file);
         }
         save();
     }

@@ -66,7 +66,8 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
                     return new ChangeDetection(
                             Kind.NONE,
                             false,
-                            noTracking + "; its notify-keyspace-events is '" + flags + "', but must include E and A");
+                            noTracking + "; the source's notify-keyspace-events is '" + flags
+                                    + "', but must include E and A");
                 }
                 certain &= flags != null;
             }

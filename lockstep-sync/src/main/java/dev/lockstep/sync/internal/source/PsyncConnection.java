@@ -223,13 +223,14 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         // The primary is no alternative if the renamed PSYNC command is configured only for this replica.
         if (settings.psyncName().isConfiguredOnlyForReplica(node, primary)) {
             LOG.warn(
-                    "The snapshot of {} may differ from its primary's keys, because {}. Check with lockstep verify",
+                    "The snapshot from replica {} may not match its primary, because {}. Run"
+                            + " lockstep verify to check the copied data",
                     node,
                     keyMismatchReason);
             keyMismatchReason = null;
             return false;
         }
-        LOG.warn("Not using {} for the snapshot, because {}", node, keyMismatchReason);
+        LOG.warn("Not using replica {} for the snapshot, because {}. Trying another node", node, keyMismatchReason);
         owner.nodes().avoid(node);
         owner.tryAnotherNode();
         return true;
@@ -324,8 +325,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         Generation before = generation;
         String reason = before == null
                 ? "the spool directory has no replication stream to resume"
-                : node + " rejected a partial resync of " + before + " and offered " + replicationId.substring(0, 8)
-                        + "@" + offset;
+                : node + " rejected a partial resync of " + before + " and started a full resync with replication ID "
+                        + replicationId.substring(0, 8) + " at offset " + offset;
         receivingSnapshot = true;
         Generation newGeneration = spool.beginCopy(replicationId, offset);
         generation = newGeneration;

@@ -50,7 +50,7 @@ enum ReplicaFitness {
             long keys = Keyspace.totalKeys(Keyspace.of(info));
             long expected = Keyspace.totalKeys(Keyspace.of(primary));
             if (Math.abs(expected - keys) > Keyspace.maxKeysChangedBy(offsetGapBytes)) {
-                return "its key count is " + keys + ", but its primary's is " + expected;
+                return "its key count (" + keys + ") differs from its primary's (" + expected + ")";
             }
         }
         if (DatabaseMixing.isPossible(primary)) {

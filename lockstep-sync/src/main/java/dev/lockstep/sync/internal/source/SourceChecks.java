@@ -38,7 +38,8 @@ public final class SourceChecks {
         }
         boolean makesRoom = usedBytes + backlogBytes - evictableBytes(server, usedBytes) <= limitBytes;
         String message = "Source node " + server.address() + " uses " + mib(usedBytes) + " of " + mib(limitBytes)
-                + " (maxmemory), and replication adds a backlog of " + mib(backlogBytes) + " (repl-backlog-size): it "
+                + " (maxmemory), and replication adds a backlog of " + mib(backlogBytes)
+                + " (repl-backlog-size). With that backlog, it "
                 + (makesRoom ? "would evict keys" : describeWriteRefusal(server));
         long suggestedBacklogBytes = (limitBytes - usedBytes) / 2;
         String advice = (suggestedBacklogBytes < MIN_BACKLOG_BYTES
@@ -106,8 +107,8 @@ public final class SourceChecks {
                         : new Finding(
                                 Weight.WARNING,
                                 "Source node " + server.address()
-                                        + " has a new replication ID, so sync will make a full copy. Sync stops if the source"
-                                        + " has lost most of its keys, which this check cannot determine",
+                                        + " has a new replication ID, so sync will make a full copy. If the source turns"
+                                        + " out to have lost most of its keys, sync will stop to protect the target",
                                 advice));
     }
 

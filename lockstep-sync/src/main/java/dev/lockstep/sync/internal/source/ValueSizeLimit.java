@@ -23,8 +23,8 @@ public final class ValueSizeLimit {
     public static String tooLargeMessage(DatabaseKey key, long sizeBytes, long heapBytes) {
         return String.format(
                 Locale.ROOT,
-                "The %s uses %,d MiB on the source, but a key-by-key copy reads each value whole and"
-                        + " is limited to %,d MiB. %s it with --exclude",
+                "The %s uses %,d MiB on the source, but a key-by-key copy holds each value in"
+                        + " memory and supports at most %,d MiB. %s it with --exclude",
                 key,
                 sizeBytes >> 20,
                 maxBytes(heapBytes) >> 20,

@@ -136,7 +136,7 @@ public final class SnapshotFile implements SnapshotBytes {
     @Override
     public int read(long position, ByteBuffer into) throws IOException, InterruptedException {
         if (!into.hasRemaining()) {
-            throw new IllegalArgumentException("The read buffer is full");
+            throw new IllegalArgumentException("The destination buffer has no space remaining");
         }
         synchronized (this) {
             long neededBytes = position >= receivedBytes

@@ -130,7 +130,8 @@ public final class Spool implements AutoCloseable {
                     continue;
                 } catch (IOException e) {
                     shared.space().release(shared.space().usedBytes() - before);
-                    recoveryWarnings.add("Discarded " + candidate.getFileName() + " from the spool: " + e.getMessage());
+                    recoveryWarnings.add("Discarded " + candidate.getFileName()
+                            + " from the spool directory, because it cannot be reused: " + e.getMessage());
                 }
             }
             remove(candidate);

@@ -6,7 +6,7 @@ import java.io.IOException;
 public final class SpoolFullException extends IOException {
 
     SpoolFullException(long wantedBytes, long usedBytes, long limitBytes) {
-        super("the spool has " + usedBytes + " of at most " + limitBytes + " bytes and cannot take " + wantedBytes
-                + " more; let the target catch up, or allow a larger spool (--spool-size)");
+        super("the spool directory is full (" + usedBytes + " of " + limitBytes + " bytes used, " + wantedBytes
+                + " more needed). Wait for the target to catch up, or allow a larger spool with" + " --spool-size");
     }
 }

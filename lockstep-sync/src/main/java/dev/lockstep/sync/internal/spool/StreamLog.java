@@ -74,7 +74,7 @@ final class StreamLog implements StreamBytes {
                     .toList();
         }
         if (starts.isEmpty()) {
-            throw new IOException(folder + " has no segment of the replication stream");
+            throw new IOException(folder + " contains no replication stream files");
         }
         for (int i = 0; i + 1 < starts.size(); i++) {
             log.segments.add(StreamSegment.openSealed(folder, starts.get(i), starts.get(i + 1)));
@@ -171,7 +171,7 @@ final class StreamLog implements StreamBytes {
     @Override
     public int read(long offset, ByteBuffer into, long waitNanos) throws IOException, InterruptedException {
         if (!into.hasRemaining()) {
-            throw new IllegalArgumentException("The read buffer is full");
+            throw new IllegalArgumentException("The destination buffer has no space remaining");
         }
         if (!awaitByte(offset, waitNanos)) {
             return 0;

@@ -53,7 +53,7 @@ class ApplyPlannerTest {
         TargetCapabilities withoutArrays = new TargetCapabilities(false, 16, Set.of(ReplicatedCommand.ARSET));
 
         assertThatThrownBy(() -> plan(planner(withoutArrays), unit(0, RespCommand.of("ARSET", "a", "0", "v"))))
-                .hasMessageEndingWith("pattern that matches the key. The copy then resumes from this offset")
+                .hasMessageEndingWith("pattern that matches the key. Sync then resumes from this offset")
                 .isInstanceOfSatisfying(
                         OperatorNeededException.class,
                         e -> assertThat(e.reason()).endsWith("pattern that matches the key"));

@@ -103,7 +103,7 @@ class MomentSelectorTest {
         assertThat(FileCheck.of(folder(), LoadListener.NONE).backup().flatMap(BackupState::latest))
                 .contains(monday);
         assertThatThrownBy(() -> Restore.at(folder(), tuesday).into(temp.resolve("into"), LoadListener.NONE))
-                .hasMessageContaining("does not need them is " + monday);
+                .hasMessageContaining("latest undamaged one is " + monday);
         assertThat(MadeBackup.data(salvaged(folder()))).endsWith("monday;");
     }
 

@@ -98,7 +98,8 @@ class RetentionTest {
                 .asString()
                 .contains("large has 5,000");
 
-        assertThatThrownBy(() -> Backup.release(folder, "small")).hasMessageContaining("The pinned one is large");
+        assertThatThrownBy(() -> Backup.release(folder, "small"))
+                .hasMessageContaining("The pinned restore point is large");
         Backup.release(folder, "large");
         MadeBackup.night(folder, day(102), null, "c");
         assertThat(restorable()).containsExactly("a", "b", "c");

@@ -113,8 +113,7 @@ class CommandFilterTest {
     @Test
     void aStopNamesTheCommandAndTheKeyEscaped() {
         CommandFilter.Result left = CommandFilter.filter(RespCommand.of("RENAME", "out", "in\n"), 0, SOME);
-        assertThat(left.refusalReason())
-                .startsWith("RENAME derives the selected key 'in\\x0a' from keys that are not copied");
+        assertThat(left.refusalReason()).startsWith("RENAME computes the key 'in\\x0a' from keys that are excluded");
     }
 
     @Test

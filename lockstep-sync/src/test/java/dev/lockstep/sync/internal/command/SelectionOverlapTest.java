@@ -45,9 +45,8 @@ class SelectionOverlapTest {
         assertThat(SelectionOverlap.findCollision(
                         KeySelection.parse("databases=2 map-database=2=0 map-prefix==a:"),
                         KeySelection.parse("include=a:b:*")))
-                .isEqualTo(
-                        "a key 'b:1' (database 2) of this source and a key 'a:b:1' (database 0) of that source would both"
-                                + " become 'a:b:1' (database 0)");
+                .isEqualTo("the key 'b:1' (database 2) from this source and the key 'a:b:1' (database 0) from the other"
+                        + " source would both become 'a:b:1' (database 0)");
     }
 
     @Test

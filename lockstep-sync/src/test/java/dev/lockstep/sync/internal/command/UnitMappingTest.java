@@ -19,6 +19,6 @@ class UnitMappingTest {
 
         assertThat(CommandFilter.filter(mapped.command(0), mapped.database(0), selection)
                         .refusalReason())
-                .contains("MOVE derives the selected key 'job'");
+                .contains("MOVE computes the key 'job'");
     }
 }

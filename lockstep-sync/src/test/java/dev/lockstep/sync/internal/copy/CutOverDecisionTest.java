@@ -39,7 +39,7 @@ class CutOverDecisionTest {
         "PAUSE, 1, false, ,        REPORT_UNEQUAL",
         "PAUSE, 3, false, a flush, REPORT_UNEQUAL",
         "PAUSE, 2, true,  a flush, COMPARE_EARLY",
-        "PAUSE, 3, true,  a flush, The comparison was started 3 times",
+        "PAUSE, 3, true,  a flush, Cannot track which keys change during the comparison. Gave up after 3 attempts",
     })
     void afterAnEarlyComparison(
             WriteStopMode stop, int attempt, boolean mayBeEqual, @Nullable String lostTrack, String outcome) {
@@ -65,8 +65,8 @@ class CutOverDecisionTest {
         "one, LIVE,     100, ",
         "one, LIVE,     114, ",
         "one, LIVE,     99,  The target was still 1 byte behind shard one",
-        "one, CATCH_UP, 100, The copy of shard one was not live",
-        "two, LIVE,     100, The copy of shard one was not live",
+        "one, CATCH_UP, 100, Shard one had still not reached the live phase",
+        "two, LIVE,     100, Shard one had still not reached the live phase",
     })
     void theTargetLacksNothingOnlyIfEachShardIsLiveAtItsOffset(
             String shard, SyncProgress.Phase phase, long applied, @Nullable String lacking) {
@@ -97,8 +97,8 @@ class CutOverDecisionTest {
         "false, ,    false, REPORT_UNEQUAL",
         "true,  a:1, false, A client wrote to source node a:1",
         "false, a:1, true,  A client wrote to source node a:1",
-        "true,  ,    true,  The comparison was interrupted by a brief loss",
-        "false, ,    true,  The comparison was interrupted by a brief loss",
+        "true,  ,    true,  The comparison was interrupted by a transient failure",
+        "false, ,    true,  The comparison was interrupted by a transient failure",
     })
     void afterTheComparison(boolean equal, @Nullable String writtenTo, boolean hindered, String outcome) {
         assertThat(outcome(() -> CutOverDecision.afterComparison(equal, writtenTo, hindered)))
@@ -123,10 +123,10 @@ class CutOverDecisionTest {
     @CsvSource({
         // stop, lacking, written to, hindered, outcome
         "PAUSE,   ,     ,    false, HAND_OVER",
-        "PAUSE,   Some, ,    false, The copy ended before the cut-over completed",
+        "PAUSE,   Some, ,    false, Sync stopped before the cut-over completed",
         "STOPPED, ,     a:1, false, A client wrote to source node a:1 during",
-        "ASK,     ,     a:1, false, A client wrote to source node a:1 just as the copy ended",
-        "PAUSE,   ,     ,    true,  The comparison was interrupted by a brief loss",
+        "ASK,     ,     a:1, false, A client wrote to source node a:1 just as sync stopped",
+        "PAUSE,   ,     ,    true,  The comparison was interrupted by a transient failure",
     })
     void afterTheEndOfTheCopy(
             WriteStopMode stop,

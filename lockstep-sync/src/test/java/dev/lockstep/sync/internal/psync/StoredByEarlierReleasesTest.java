@@ -64,7 +64,7 @@ class StoredByEarlierReleasesTest {
         assertThat(copies.hasUnnamed()).isFalse();
         assertThat(copies.rejectionReason(new KeySelection(
                         selection.databases(), selection.filter(), selection.mapping(), MetadataKeys.named("other"))))
-                .contains("could write the same keys as the copy 'shop'");
+                .contains("could write the same keys as the sync 'shop'");
     }
 
     @Test

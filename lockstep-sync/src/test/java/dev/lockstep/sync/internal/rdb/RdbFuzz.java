@@ -101,7 +101,7 @@ final class RdbFuzz {
             }
             return true;
         } catch (OperatorNeededException e) {
-            assertThat(e).hasMessageContaining("snapshot").hasMessageMatching("(?s).{40,900}");
+            assertThat(e).hasMessageMatching("(?is).*snapshot.*").hasMessageMatching("(?s).{40,900}");
             return false;
         }
     }
@@ -121,7 +121,7 @@ final class RdbFuzz {
                     assertThat(conversion.bytes()).hasSize((int) conversion.length());
                 }
             } catch (OperatorNeededException e) {
-                assertThat(e).hasMessageMatching("(?s).*(damaged|--exclude).*");
+                assertThat(e).hasMessageMatching("(?s).*(corrupt|--exclude).*");
             }
         }
     }

@@ -397,7 +397,7 @@ class RdbSplitterTest {
         assertThatThrownBy(() -> walk(splitter(bad)))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("checksum mismatch at byte " + (bad.length - 8))
-                .hasMessageContaining("restart the copy");
+                .hasMessageContaining("Restart the sync");
         walk(new RdbSplitter(new HeldSnapshot(bad), WINDOW, false));
         walk(splitter(new RdbSamples(1, 3, 5).snapshot(new RdbFormat(12), false)));
     }
@@ -478,7 +478,7 @@ class RdbSplitterTest {
                 .end();
         assertThatThrownBy(() -> walk(splitter(snapshot)))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("beyond byte 21,")
+                .hasMessageContaining("snapshot at byte 21,")
                 .hasMessageContaining("'the\\x0akey\\x27' (database 7)")
                 .hasMessageContaining(reported)
                 .hasMessageNotContaining("value'");
@@ -497,7 +497,7 @@ class RdbSplitterTest {
                 RdbBytes.of(magic).set("before", "1").octets(code).length(3).end();
         assertThatThrownBy(() -> walk(splitter(snapshot)))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("beyond byte 19, after the key 'before' (database 0)")
+                .hasMessageContaining("snapshot at byte 19, after the key 'before' (database 0)")
                 .hasMessageContaining(reported);
     }
 
@@ -524,7 +524,7 @@ class RdbSplitterTest {
             assertThatThrownBy(() -> walk(new RdbSplitter(new HeldSnapshot(cut), 64, true)))
                     .isInstanceOf(OperatorNeededException.class)
                     .hasMessageContaining("end of the snapshot at byte " + length)
-                    .hasMessageContaining("Restart the copy");
+                    .hasMessageContaining("Restart the sync");
         }
     }
 
@@ -588,7 +588,7 @@ class RdbSplitterTest {
         assertThatThrownBy(() -> walk(splitter(snapshot)))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("invalid string encoding 199 at byte 25")
-                .hasMessageContaining("in the value of the key 'list' (database 2), a list (type 1)")
+                .hasMessageContaining("in the value of the key 'list' (database 2), a list (RDB type 1)")
                 .hasMessageNotContaining("secret");
     }
 }

@@ -51,12 +51,12 @@ class RestoreEncodingTest {
     @Test
     void aRefusalNamesTheTypeAndWhatItNeeds() {
         assertThat(RestoreEncoding.of(RdbType.ARRAY, new RdbFormat(11)).refusal())
-                .isEqualTo("an array (type 28) cannot be restored: it requires Redis 8.8"
-                        + " or a later version; the target is Redis 7.2 or Valkey 7.2 to 8.1 (RDB version 11).");
+                .isEqualTo("an array (RDB type 28) requires Redis 8.8"
+                        + " or later, but the target runs Redis 7.2 or Valkey 7.2 to 8.1 (RDB version 11).");
         assertThat(RestoreEncoding.of(RdbType.ARRAY, new RdbFormat(80)).refusal())
-                .contains("Redis 8.8 or a later version of Redis, not Valkey", "Valkey 9");
+                .contains("Redis 8.8 or later (not Valkey)", "Valkey 9");
         assertThat(RestoreEncoding.of(RdbType.PATH_HASH, new RdbFormat(13)).refusal())
-                .contains("it requires Valkey 9.2 or a later version");
+                .contains("requires Valkey 9.2 or later,");
     }
 
     @Test

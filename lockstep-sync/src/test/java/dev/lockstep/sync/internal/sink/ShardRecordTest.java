@@ -90,7 +90,7 @@ class ShardRecordTest {
                 .isEqualTo(checkpoint);
         assertThat(SlotCheckpoint.parse(null, MetadataKeys.UNNAMED)).isNull();
         assertThatThrownBy(() -> SlotCheckpoint.parse(new byte[] {'x'}, MetadataKeys.UNNAMED))
-                .hasMessageContaining("COPY:OFFSET");
+                .hasMessageContaining("ID:OFFSET");
         assertThat(MetadataKeys.isMetadataKey(
                         ByteBuffer.wrap(MetadataKeys.UNNAMED.checkpointKey(7).getBytes(StandardCharsets.UTF_8))))
                 .isTrue();

@@ -271,7 +271,7 @@ class PsyncSourceIT {
             received.awaitTold("waiting", 1);
             Received.until("it waits", () -> received.source.state() instanceof SourceState.Waiting);
             assertThat(received.reported)
-                    .anyMatch(text -> text.contains("the spool has") && text.contains("at most 300000"));
+                    .anyMatch(text -> text.contains("spool directory is full") && text.contains("of 300000 bytes"));
             Generation generation = received.current();
             CommandStream commands = new CommandStream(
                     generation.stream(), generation.origin().offset(), 0, CommandStream.MAX_BULK_BYTES);
@@ -304,7 +304,7 @@ class PsyncSourceIT {
                     new SpoolLimits(100_000, 20_000))) {
                 received.awaitTold("stopped", 1);
                 assertThat(received.reported.get(received.reported.size() - 1))
-                        .contains("at most 100000")
+                        .contains("of 100000 bytes")
                         .contains("larger spool");
                 assertThat(received.source.state()).isInstanceOf(SourceState.Stopped.class);
                 assertThat(received.spool.current()).isNull();

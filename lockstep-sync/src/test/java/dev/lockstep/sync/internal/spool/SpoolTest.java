@@ -248,7 +248,7 @@ class SpoolTest {
             snapshot(generation).append(Unpooled.wrappedBuffer(new byte[60]));
             assertThatThrownBy(() -> snapshot(generation).append(Unpooled.wrappedBuffer(new byte[41])))
                     .isInstanceOf(SpoolFullException.class)
-                    .hasMessageContaining("60 of at most 100");
+                    .hasMessageContaining("60 of 100 bytes used");
             generation.markSnapshotComplete();
             append(generation, "x".repeat(24));
             assertThat(spool.usedBytes()).isEqualTo(92);

@@ -64,7 +64,7 @@ public record DeploymentUri(String uri) {
 
     private static final String EXPECTED_FORMATS =
             "redis://host:6379, redis-sentinel://host:26379,host:26379#mymaster or"
-                    + " redis-cluster://host:6379 (rediss… for TLS; valkey… is an alias)";
+                    + " redis-cluster://host:6379 (write rediss instead of redis for TLS; valkey is an alias of redis)";
 
     /** The content of a URI: a filled builder, and the settings for which the builder has no public setter. */
     public record Parsed(
@@ -336,7 +336,8 @@ public record DeploymentUri(String uri) {
             for (String option : options.keySet()) {
                 if (TLS_OPTIONS.contains(option)) {
                     throw invalidUri(
-                            "option " + option + " requires TLS, but the scheme does not enable it; use rediss…://");
+                            "option " + option + " requires TLS, but the scheme does not enable it; use a TLS scheme"
+                                    + " such as rediss://");
                 }
             }
         }

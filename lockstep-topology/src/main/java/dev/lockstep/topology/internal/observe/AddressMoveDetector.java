@@ -108,7 +108,7 @@ final class AddressMoveDetector {
             windowOpen = true;
             replacedInWindow |= replaced;
             LOG.debug(
-                    "{} {}; checking which server new connections reach",
+                    "{} {}; probing for a new primary behind this address",
                     primary.address(),
                     replaced ? "now points to a different server" : "has lost a replica");
             windowStartNanos = nowNanos;
@@ -119,7 +119,7 @@ final class AddressMoveDetector {
         if (windowOpen && nowNanos - windowStartNanos >= PROBE_WINDOW_NANOS) {
             windowOpen = false;
             replacedInWindow = false;
-            LOG.debug("No longer checking which server new connections to {} reach", primary.address());
+            LOG.debug("Stopped probing for a new primary behind {}", primary.address());
         }
         if (!windowOpen || probeInFlight) {
             return Long.MAX_VALUE;
@@ -193,7 +193,9 @@ final class AddressMoveDetector {
 
     private void switchPrimary(ObservedServer current, ObservedServer observed) {
         LOG.debug(
-                "New connections reach primary {}, which is preferred to {}", observed.serverId(), current.serverId());
+                "New connections reach a different primary; switching to server ID {} (was {})",
+                observed.serverId(),
+                current.serverId());
         String replicationId = current.status.replicationId();
         if (replicationId != null) {
             abandonedReplicationIds.add(replicationId);

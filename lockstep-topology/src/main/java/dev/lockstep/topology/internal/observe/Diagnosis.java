@@ -142,8 +142,9 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
         Message timeoutHint =
                 kind == Kind.UNREACHABLE && timedOut ? Message.of("topology.discovery.raise-timeouts") : Message.EMPTY;
         Message summary = Message.of("topology.discovery.no-primary", deployment);
+        Message tried = Message.of("topology.discovery.tried", details);
         return new TopologyException(
-                kind, causes, Message.join(Separator.PERIOD, summary, details, adviceFor(kind), timeoutHint));
+                kind, causes, Message.join(Separator.PERIOD, summary, tried, adviceFor(kind), timeoutHint));
     }
 
     /** The nodes to name in the message: only the failing nodes of a cluster that has a reachable primary, otherwise all. */

@@ -87,8 +87,9 @@ final class SeedReconnector {
                 && !seedReplicationId.equals(lastWarnedReplicationId)) {
             lastWarnedReplicationId = seedReplicationId;
             LOG.warn(
-                    "{} points to a primary with different data. Commands still go to {}, which was promoted"
-                            + " in a failover. If the configured address is correct, restart this application",
+                    "The configured address {} points to a primary with different data. Commands still go to {}, which"
+                            + " was promoted in a failover. If the configured address is correct, restart"
+                            + " this application",
                     seed.address(),
                     primary.address());
         }

@@ -338,7 +338,7 @@ final class ShardTracker {
     /** Why there is no primary that answers, in words that follow the shard's name. */
     private String describeOutage(@Nullable NodeProbe primary) {
         if (accepted.primary() == null) {
-            return "has no primary yet, so its commands are waiting: "
+            return "has no primary yet, so its commands are waiting. "
                     + diagnosis.get().toException().getMessage();
         }
         String noSuccessor = "; no replica has been promoted";
@@ -347,13 +347,13 @@ final class ShardTracker {
                     + ", so the shard's commands are waiting";
         }
         Problem problem = primary == null ? null : primary.problem();
-        String reason = problem == null ? "no longer polled" : problem.text();
+        String reason = problem == null ? "the node is no longer monitored" : problem.text();
         return "cannot reach its primary " + accepted.primary() + ": " + reason + noSuccessor;
     }
 
     /** Polls a member at once, and all members if it is the primary. */
     void suspect(NodeAddress address, String reason, long nowNanos) {
-        LOG.debug("Shard {}: checking {} immediately: {}", name, address, reason);
+        LOG.debug("Shard {}: polling {} ahead of schedule ({})", name, address, reason);
         NodeProbe probe = members.get(address);
         if (probe != null) {
             probe.pollUntilAnswered(nowNanos);

@@ -278,10 +278,14 @@ public final class TopologyTracker {
                 || !unkept.equals(before.unkeptPromiseMessages())
                 || !Objects.equals(isolatedPrimary, shards.isolatedPrimary());
         if (!unkept.equals(before.unkeptPromiseMessages())) {
-            LOG.debug("{}: unsupported guarantees are now {}", context.deployment(), unkept);
+            LOG.debug("Guarantees unavailable on {}: {}", context.deployment(), unkept.isEmpty() ? "none" : unkept);
         }
         if (!Objects.equals(isolatedPrimary, shards.isolatedPrimary())) {
-            LOG.debug("Isolated primary changed from {} to {}", isolatedPrimary, shards.isolatedPrimary());
+            if (shards.isolatedPrimary() == null) {
+                LOG.debug("Primary {} is no longer considered isolated", isolatedPrimary);
+            } else {
+                LOG.debug("Primary {} appears isolated from its sentinels and replicas", shards.isolatedPrimary());
+            }
         }
         isolatedPrimary = shards.isolatedPrimary();
         Topology after = Topology.withMessages(before.version() + (changed ? 1 : 0), latestShards, unkept, denied);

@@ -231,7 +231,7 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
     void markFailed(Problem cause) {
         if (!attempted || problem == null || problem.kind() != cause.kind() || problem.cause() != cause.cause()) {
             // Not the text: an error reply may echo the arguments of AUTH.
-            LOG.debug("{} is unusable: {}, {}", address, cause.kind(), cause.cause());
+            LOG.debug("Polling {} failed (kind {}, cause {})", address, cause.kind(), cause.cause());
         }
         problem = cause.withDnsDetails(address);
         attempted = true;

@@ -99,7 +99,7 @@ final class Handover {
                     + " ms after writes were paused: " + describePositions(poll.infoByNode(), finalPosition)
                     + "; retry when the replication lag is lower");
         }
-        context.reportProgress("Writes are paused at " + finalPosition.brief()
+        context.reportProgress("Writes are paused at offset " + finalPosition.brief()
                 + ", and all replicas have caught up. Starting the failover ...");
         context.checkNotCancelled();
         if (context.nowNanos() - pausedAtNanos > MAX_DELAY_BEFORE_FAILOVER.toNanos()) {

@@ -136,7 +136,8 @@ final class SentinelSwitchover {
                 ? String.valueOf(failure.getMessage())
                 : "The switchover failed: " + failure.getMessage();
         if (!manualSteps.isEmpty()) {
-            return SwitchoverErrors.leftChanged(message + ". Revert manually: " + String.join("; ", manualSteps));
+            return SwitchoverErrors.leftChanged(
+                    message + ". To undo the remaining changes, run: " + String.join("; ", manualSteps));
         }
         return failure instanceof SwitchoverException known
                 ? known
@@ -370,8 +371,9 @@ final class SentinelSwitchover {
 
     /** Also runs CONFIG REWRITE, because the sentinels have made the replicas persist the temporary priorities. */
     private void restoreSettings(SwitchoverDecision decision) {
-        remarks.addAll(
-                undo.undoAll().stream().map(step -> "Revert manually: " + step).toList());
+        remarks.addAll(undo.undoAll().stream()
+                .map(step -> "To undo a temporary change, run: " + step)
+                .toList());
         for (NodeAddress replica : decision.priorityChanges().keySet()) {
             try {
                 context.dataNode(replica).execute("CONFIG", "REWRITE");

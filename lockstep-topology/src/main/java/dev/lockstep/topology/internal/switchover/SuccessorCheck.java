@@ -102,7 +102,7 @@ final class SuccessorCheck {
             usageNote = "the user may be connected; the check failed: " + e.getMessage();
         }
         for (String user : lockedOut) {
-            String message = "user " + user + " could not authenticate to " + candidate.address
+            String message = "user " + user + " would be unable to authenticate to " + candidate.address
                     + " with the credentials that work on " + current.address + " (ACL users are not replicated)";
             if (idle.contains(user)) {
                 context.warn(

@@ -113,7 +113,7 @@ public final class SwitchoverContext implements AutoCloseable {
             case CLUSTER -> new ClusterSwitchover(this).run(target);
             case STANDALONE ->
                 throw SwitchoverErrors.refused(
-                        "redis:// addresses a standalone server, whose clients would not discover the new"
+                        "a redis:// URI refers to a standalone server, whose clients would not discover the new"
                                 + " primary; specify the sentinels (redis-sentinel://host:26379#name) or a cluster"
                                 + " (redis-cluster://host:port)");
         };

@@ -159,8 +159,9 @@ record SwitchoverDecision(
                             group.announcedAddress(replica), Message.verbatim(reason), false));
         }
         return SwitchoverErrors.refused(
-                "replica " + replica + " is unreachable, and a sentinel might promote it if it recovers: " + reason
-                        + ". Restart the replica or, if it was removed permanently, reset every sentinel",
+                "replica " + replica + " is unreachable (" + reason
+                        + "), and a sentinel might promote it with stale data if it recovers. Restart the replica or,"
+                        + " if it was removed permanently, reset every sentinel",
                 group.sentinelResetCommands());
     }
 

@@ -80,7 +80,7 @@ record SwitchoverReversal(
     /** Why switching back would lose writes or would not help; null if no obstacle is known. */
     private @Nullable String findObstacle() {
         if (unableToFollow.contains(oldPrimary)) {
-            return oldPrimary + " is missing the writes that " + newPrimary + " has accepted since";
+            return oldPrimary + " is missing the writes that " + newPrimary + " has accepted since its promotion";
         }
         List<String> objections = checkLoginsAt(oldPrimary).objections();
         return objections.isEmpty() ? null : String.join("; ", objections);

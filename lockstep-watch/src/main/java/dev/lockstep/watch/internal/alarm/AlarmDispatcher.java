@@ -388,9 +388,9 @@ public final class AlarmDispatcher implements AutoCloseable {
         view().receivers().stream()
                 .filter(receiver -> receiver.waiting() > 0)
                 .forEach(receiver -> LOG.warn(
-                        "Undelivered alarms for {}: {}. They will be sent when watch next starts",
-                        receiver.name(),
-                        receiver.waiting()));
+                        "Stopping with {} for {}; delivery resumes when lockstep watch next starts",
+                        receiver.waiting() + (receiver.waiting() == 1 ? " undelivered alarm" : " undelivered alarms"),
+                        receiver.name()));
     }
 
     private synchronized void awaitIdle() throws InterruptedException {

@@ -128,7 +128,7 @@ class AlarmFormatTest {
             dingtalk     | /                | 200 {"errcode":130101,"errmsg":"too fast"}       | code 130101        | false | 60000
             feishu       | /                | 200 {"code":19021,"msg":"bad sign"}              | bad sign           | true  | 0
             wecom        | /?key=t0ps3cret  | 200 {"errcode":93000,"errmsg":"no t0ps3cret"}    | no ***             | true  | 0
-            wecom        | /                | 200 <html>Log in</html>                          | did not confirm    | true  | 0
+            wecom        | /                | 200 <html>Log in</html>                          | does not confirm   | true  | 0
             slack        | /t0ps3cret       | 404 no_service /t0ps3cret                        | no_service         | true  | 0
             slack        | /                | 429 rate_limited                                 | status 429         | false | 45000
             alertmanager | /,header=env:HEADER | 401 wrong: t0ps3cret                          | status 401         | true  | 0

@@ -108,12 +108,12 @@ class CopyMembersTest {
     @Test
     void aSilentMemberIsNamedAndKeepsItsProblem() {
         states = List.of(live(0, 0), state("1/3", 0, "the disk is full", null), live(2, 0));
-        assertThat(lasting().findings().get(0).seen()).endsWith("is stalled: member 1/3: the disk is full");
+        assertThat(lasting().findings().get(0).seen()).endsWith("is stalled: member process 1/3: the disk is full");
         servers.get(1).close();
         isNotInStep("answers", "silent", "answers");
         assertThat(codes(lasting().findings())).containsExactly("copy-unreachable", "copy-hindered");
         assertThat(once().findings().get(0).seen())
-                .startsWith("member 1/3 of sync job large is unreachable at " + urls.get(1));
+                .startsWith("member process 1/3 of sync job large is unreachable at " + urls.get(1));
         assertThat(meters()).contains("lockstep_sync_member_up{member=\"1\",name=\"large\"} 0");
     }
 
@@ -125,7 +125,7 @@ class CopyMembersTest {
                 .singleElement()
                 .extracting(Issue::seen)
                 .asString()
-                .startsWith("member 0/3 of");
+                .startsWith("member process 0/3 of");
     }
 
     @Test
@@ -133,7 +133,8 @@ class CopyMembersTest {
         copy = follow(urls.subList(1, 2));
         isNotInStep("missing", "answers", "missing");
         assertThat(lasting().findings().get(0).seen())
-                .isEqualTo("member 0/3 of sync job large is missing\nmember 2/3 of sync job large is missing");
+                .isEqualTo("member process 0/3 of sync job large is missing\nmember process 2/3 of sync job large is"
+                        + " missing");
     }
 
     @Test
@@ -141,7 +142,8 @@ class CopyMembersTest {
         states = List.of(live(0, 0), live(2, 0), live(2, 0));
         isNotInStep("answers", "missing", "twice", "twice");
         assertThat(lasting().findings().get(0).seen())
-                .contains("member 2/3 of sync job large is running more than once; one instance is at " + urls.get(1));
+                .contains("member process 2/3 of sync job large is running more than once; one instance is"
+                        + " at " + urls.get(1));
         states = List.of(live(0, 0), live(2, 0), live(1, 0));
         assertThat(once().findings()).isEmpty();
     }
