@@ -199,7 +199,9 @@ public final class CopyScale {
             warmUp(few);
             results.compare(
                     format("%,d SETs/s in pipelines of %d", RATE, PIPELINE),
-                    List.of(new Column("sync CPU per write, µs", 2, true), new Column("target CPU per write, µs", 2, false)),
+                    List.of(
+                            new Column("sync CPU per write, µs", 2, true),
+                            new Column("target CPU per write, µs", 2, false)),
                     List.of(many, few),
                     Copy::toString,
                     copy -> copy.write(scaled(4 * RATE), RATE));

@@ -28,7 +28,7 @@ class LatencyTest {
                 .contains(
                         "| Lockstep | 100 |  | 72,100 |  | 88,300 |  |\n",
                         "| Other | 100 | **1.00** (1.00–1.00) | 100 | **721.00** (1.00–811.00) | 100 | **883.00** (1.00–892.00) |\n",
-                        "Each client made 2,000 calls, so 2 of them",
+                        "Each client made 2,000 calls, so 2 were slower",
                         "Every client kept up");
     }
 

@@ -1,9 +1,9 @@
 package dev.lockstep.cli;
 
-import dev.lockstep.doctor.Finding;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
+import dev.lockstep.doctor.Finding;
 import java.io.IOException;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;

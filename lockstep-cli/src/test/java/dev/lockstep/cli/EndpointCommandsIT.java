@@ -175,7 +175,9 @@ class EndpointCommandsIT {
             String report = json(Run.of("doctor", "--json", "redis://127.0.0.1:" + primary.port()))
                     .toString();
 
-            assertThat(report).containsPattern(":" + port + " (lags by|is in sync)").doesNotContain("-p " + port, "wrong-role");
+            assertThat(report)
+                    .containsPattern(":" + port + " (lags by|is in sync)")
+                    .doesNotContain("-p " + port, "wrong-role");
         }
     }
 

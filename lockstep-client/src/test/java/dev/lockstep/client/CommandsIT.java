@@ -195,7 +195,7 @@ class CommandsIT {
         assertThatThrownBy(() -> shared.watch("key")).hasMessageContaining("Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.select(3)).hasMessageContaining("Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.waitForReplication(1, 10)).hasMessageContaining("Lockstep.exclusive()");
-        assertThatThrownBy(() -> shared.auth("x")).hasMessageContaining("when connecting");
+        assertThatThrownBy(() -> shared.auth("x")).hasMessageContaining("in the URI instead");
         assertThatThrownBy(() -> shared.clientSetname("x")).hasMessageContaining("Lockstep.exclusive()");
         assertThat(shared.ping()).isEqualTo("PONG"); // nothing of that has reached the connection
     }

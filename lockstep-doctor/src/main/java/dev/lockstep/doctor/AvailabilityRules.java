@@ -99,7 +99,8 @@ final class AvailabilityRules {
                 .collect(FixText.joining());
         // The discovery error lists every server, and guesses at what the forecast knows.
         Message problem = facts.shards().stream()
-                .filter(shard -> shard.primary() != null && FailoverForecast.of(facts, shard).isPresent())
+                .filter(shard -> shard.primary() != null
+                        && FailoverForecast.of(facts, shard).isPresent())
                 .findFirst()
                 .map(shard -> NoPrimary.describe(shard.shard(), facts.isCluster()))
                 .orElse(facts.discoveryError());

@@ -66,13 +66,18 @@ final class ClusterForecast {
                         || observersOf(facts, each).stream().noneMatch(Observer::missesPrimary))
                 .count();
         if (2 * up <= voters.size()) {
-            return Optional.of(FailoverForecast.impossible(
-                    Message.of("doctor.failover.cluster.no-majority", up, voters.size())));
+            return Optional.of(
+                    FailoverForecast.impossible(Message.of("doctor.failover.cluster.no-majority", up, voters.size())));
         }
         boolean noneHasSynced = shard.replicas().stream()
                 .filter(replica -> replica.node().reachable())
-                .allMatch(replica -> replica.hasNeverSynced() && !replica.settings().is("cluster-replica-validity-factor", "0"));
-        return FailoverForecast.withoutCandidate(shard).or(() -> Optional.of(noneHasSynced ? FailoverForecast.impossible(Message.of("doctor.failover.cluster.never-synced")) : timed(shard, observers)));
+                .allMatch(replica ->
+                        replica.hasNeverSynced() && !replica.settings().is("cluster-replica-validity-factor", "0"));
+        return FailoverForecast.withoutCandidate(shard)
+                .or(() -> Optional.of(
+                        noneHasSynced
+                                ? FailoverForecast.impossible(Message.of("doctor.failover.cluster.never-synced"))
+                                : timed(shard, observers)));
     }
 
     private static FailoverForecast timed(ShardServers shard, List<Observer> observers) {

@@ -1,9 +1,5 @@
 package dev.lockstep.doctor;
 
-import java.util.stream.Stream;
-import java.util.stream.Collectors;
-import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.NodeAddress;
 import static dev.lockstep.doctor.Query.CLUSTER_INFO;
 import static dev.lockstep.doctor.Query.CLUSTER_NODES;
 import static dev.lockstep.doctor.Query.SETTINGS;
@@ -11,7 +7,9 @@ import static dev.lockstep.doctor.Query.SETTINGS;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.SlotMigration;
 import java.util.BitSet;
@@ -19,6 +17,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Health check rules on whether a Redis Cluster serves all slots, and its nodes agree on their owners.
@@ -32,7 +32,7 @@ final class ClusterRules {
 
     static final String NODE_FAILED = "node-failed";
 
- private static final int MIN_PRIMARIES = 3;
+    private static final int MIN_PRIMARIES = 3;
     private static final long MIN_NODE_TIMEOUT_MILLIS = 500;
     private static final long MAX_NODE_TIMEOUT_MILLIS = 60_000;
 
@@ -44,7 +44,7 @@ final class ClusterRules {
             Rule.ofState("disputed-slots", Set.of(CLUSTER_NODES), ClusterRules::disputedSlots),
             Rule.ofState(SLOT_MIGRATION, Set.of(), ClusterRules::slotMigration),
             Rule.ofState(NODE_FAILED, Set.of(CLUSTER_NODES), ClusterRules::nodeFailed),
- Rule.ofConfig("cluster-databases", Set.of(SETTINGS), ClusterRules::clusterDatabases),
+            Rule.ofConfig("cluster-databases", Set.of(SETTINGS), ClusterRules::clusterDatabases),
             Rule.ofConfig("few-primaries", Set.of(), ClusterRules::fewPrimaries),
             Rule.ofConfig("node-timeout", Set.of(SETTINGS), ClusterRules::nodeTimeout));
 
@@ -134,14 +134,21 @@ final class ClusterRules {
 
     /** No shard lists such a node, unless this process has seen it as a primary. Only a note, since old entries are common. */
     private static void nodeFailed(ObservedFacts facts, Reporter reporter) {
-        Set<NodeAddress> known = facts.topology().shards().stream().flatMap(Shard::nodes).map(Node::address).collect(Collectors.toSet());
+        Set<NodeAddress> known = facts.topology().shards().stream()
+                .flatMap(Shard::nodes)
+                .map(Node::address)
+                .collect(Collectors.toSet());
         facts.servers()
                 .flatMap(server -> Stream.ofNullable(server.slots()))
                 .flatMap(table -> table.failedWithoutSlots().stream())
                 .map(facts.deployment().addressTranslation())
                 .distinct()
                 .filter(address -> !known.contains(address))
-                .forEach(address -> reporter.note(Location.ofServer(null, address), Message.of("doctor.node-failed", address), Message.of("doctor.node-failed.risk"), Message.of("doctor.node-failed.fix")));
+                .forEach(address -> reporter.note(
+                        Location.ofServer(null, address),
+                        Message.of("doctor.node-failed", address),
+                        Message.of("doctor.node-failed.risk"),
+                        Message.of("doctor.node-failed.fix")));
     }
 
     /** Not a {@link KnownBug}, since no release is known to fix it. */

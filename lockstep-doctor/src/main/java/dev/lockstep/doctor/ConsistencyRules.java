@@ -1,6 +1,5 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.NodeAddress;
 import static dev.lockstep.doctor.Query.FUNCTIONS;
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SETTINGS;
@@ -10,6 +9,7 @@ import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Trials;
@@ -308,7 +308,8 @@ final class ConsistencyRules {
             // The settings that affect applications but are not replicated, such as maxmemory-policy.
             for (String name : Equipment.SETTINGS) {
                 Map<String, NodeAddress> values = new TreeMap<>();
- shard.all().forEach(server -> values.putIfAbsent(server.settings().text(name), server.address()));
+                shard.all()
+                        .forEach(server -> values.putIfAbsent(server.settings().text(name), server.address()));
                 FixText lines =
                         name.equals(STARTUP_ONLY_SETTING) ? startupSettingFix(shard, targets) : targets.fixFor(name);
                 if (values.size() > 1 && !lines.isEmpty()) {
@@ -319,7 +320,10 @@ final class ConsistencyRules {
             if (!differing.isEmpty()) {
                 reporter.warn(
                         shard.where(),
-                        Message.of("doctor.settings-differ", shard.where().label(), Message.join(Separator.SEMICOLON, differing)),
+                        Message.of(
+                                "doctor.settings-differ",
+                                shard.where().label(),
+                                Message.join(Separator.SEMICOLON, differing)),
                         Message.of("doctor.settings-differ.risk"),
                         fix);
             }
@@ -328,9 +332,13 @@ final class ConsistencyRules {
 
     /** @param servers one server for each value of the setting */
     static Message describeValues(String name, Map<String, NodeAddress> servers) {
-        return Message.of("doctor.setting.values", name, servers.entrySet().stream()
-                .map(each -> Message.of("doctor.setting.on", each.getKey().isEmpty() ? "\"\"" : each.getKey(), each.getValue()))
-                .collect(Message.joining(Separator.AND)));
+        return Message.of(
+                "doctor.setting.values",
+                name,
+                servers.entrySet().stream()
+                        .map(each -> Message.of(
+                                "doctor.setting.on", each.getKey().isEmpty() ? "\"\"" : each.getKey(), each.getValue()))
+                        .collect(Message.joining(Separator.AND)));
     }
 
     private static FixText startupSettingFix(ShardServers shard, RecommendedSettings targets) {

@@ -70,7 +70,8 @@ final class FactCollector {
         Message problem = topology.version() == 0 ? watcher.problemMessage() : Message.EMPTY;
         // The forecast of a failover needs more, but only during an outage.
         Set<Query> sentinelQueries = EnumSet.copyOf(queries);
-        if (!topology.shards().stream().allMatch(FactCollector::hasReachablePrimary) || watcher.sentinels().stream().anyMatch(view -> view.flags().contains("failover_in_progress"))) {
+        if (!topology.shards().stream().allMatch(FactCollector::hasReachablePrimary)
+                || watcher.sentinels().stream().anyMatch(view -> view.flags().contains("failover_in_progress"))) {
             sentinelQueries.add(Query.SENTINEL_MASTER);
         }
         List<SentinelView> views = watcher.sentinels();

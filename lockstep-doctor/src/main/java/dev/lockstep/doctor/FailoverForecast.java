@@ -1,14 +1,13 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Message.Separator;
-import java.util.Map;
-import java.util.HashMap;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.ProblemCause;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.stream.Stream;
 
 /**
@@ -56,7 +55,9 @@ record FailoverForecast(Kind kind, Message advice) {
             if (SentinelForecast.isFinishing(facts, shard)) {
                 kinds.put(shard.name(), Kind.EXPECTED);
             } else if (!shard.hasReachablePrimary() && !shard.shard().slots().isEmpty()) {
-                kinds.put(shard.name(), of(facts, shard).map(FailoverForecast::kind).orElse(Kind.UNDETECTED));
+                kinds.put(
+                        shard.name(),
+                        of(facts, shard).map(FailoverForecast::kind).orElse(Kind.UNDETECTED));
             }
         }
         return findings.map(finding -> isConsequence(finding, kinds)
@@ -70,7 +71,8 @@ record FailoverForecast(Kind kind, Message advice) {
         return switch (finding.code()) {
             case "replica-behind" -> own != Kind.UNDETECTED;
             case "wrong-role" -> own == Kind.EXPECTED;
-            case "sentinel-doubts", "cluster-down" -> kinds.containsValue(Kind.EXPECTED) || kinds.containsValue(Kind.BLOCKED);
+            case "sentinel-doubts", "cluster-down" ->
+                kinds.containsValue(Kind.EXPECTED) || kinds.containsValue(Kind.BLOCKED);
             case "sentinel-differs", "disputed-slots" -> kinds.containsValue(Kind.EXPECTED);
             default -> false;
         };
@@ -93,7 +95,9 @@ record FailoverForecast(Kind kind, Message advice) {
     }
 
     static FailoverForecast overdue(long millis, Message detail) {
- return new FailoverForecast(Kind.BLOCKED, Message.join(Separator.PERIOD, Message.of("doctor.failover.overdue", millis / 1_000), detail));
+        return new FailoverForecast(
+                Kind.BLOCKED,
+                Message.join(Separator.PERIOD, Message.of("doctor.failover.overdue", millis / 1_000), detail));
     }
 
     /** Present if no replica can be promoted. */

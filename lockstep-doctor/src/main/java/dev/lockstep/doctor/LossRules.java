@@ -62,7 +62,14 @@ final class LossRules {
             for (ReplicationInfo.AttachedReplica replica : primary.onlineReplicas()) {
                 long lagBytes = Math.max(0, offset - replica.offset());
                 long ackAgeSeconds = Math.max(0, replica.lagSeconds());
-                replicas.add(lagBytes == 0 ? Message.of("doctor.loss-now.in-sync", replica.address(), ackAgeSeconds) : Message.of("doctor.loss-now", replica.address(), Server.formatBytes(lagBytes), ackAgeSeconds));
+                replicas.add(
+                        lagBytes == 0
+                                ? Message.of("doctor.loss-now.in-sync", replica.address(), ackAgeSeconds)
+                                : Message.of(
+                                        "doctor.loss-now",
+                                        replica.address(),
+                                        Server.formatBytes(lagBytes),
+                                        ackAgeSeconds));
                 minLagBytes = Math.min(minLagBytes, lagBytes);
                 minAckAgeSeconds = Math.min(minAckAgeSeconds, ackAgeSeconds);
             }

@@ -1,7 +1,6 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.doctor.internal.NoPrimary;
-import java.util.Optional;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.Node;
@@ -17,6 +16,7 @@ import java.time.Instant;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -113,9 +113,15 @@ public final class Observation implements AutoCloseable {
         if (watcher.seen().version() > 0 || watcher.sentinels().stream().noneMatch(SentinelView::reachable)) {
             return Optional.empty();
         }
-        ObservedFacts facts = collector.collect(Rule.requiredQueries(Rule.stateRules()), /* thorough= */ false, System.nanoTime());
-        return facts.shards().stream().anyMatch(shard -> FailoverForecast.of(facts, shard).filter(forecast -> forecast.kind() != FailoverForecast.Kind.UNDETECTED).isPresent())
-                ? Rule.evaluate(Rule.stateRules(), facts).stream().filter(finding -> finding.code().equals(NoPrimary.CODE)).findFirst()
+        ObservedFacts facts =
+                collector.collect(Rule.requiredQueries(Rule.stateRules()), /* thorough= */ false, System.nanoTime());
+        return facts.shards().stream()
+                        .anyMatch(shard -> FailoverForecast.of(facts, shard)
+                                .filter(forecast -> forecast.kind() != FailoverForecast.Kind.UNDETECTED)
+                                .isPresent())
+                ? Rule.evaluate(Rule.stateRules(), facts).stream()
+                        .filter(finding -> finding.code().equals(NoPrimary.CODE))
+                        .findFirst()
                 : Optional.empty();
     }
 
@@ -205,7 +211,8 @@ public final class Observation implements AutoCloseable {
                         .toList(),
                 UncheckedRules.of(Rule.stateRules(), facts),
                 findings.stream()
-                        .filter(finding -> finding.code().equals(ClusterRules.SLOT_MIGRATION) || finding.code().equals(ClusterRules.NODE_FAILED))
+                        .filter(finding -> finding.code().equals(ClusterRules.SLOT_MIGRATION)
+                                || finding.code().equals(ClusterRules.NODE_FAILED))
                         .toList());
     }
 

@@ -1,6 +1,5 @@
 package dev.lockstep.doctor;
 
-import java.util.Set;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.ProblemCause;
@@ -10,6 +9,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Builds the fixes that a health check suggests for a server that is not serving, as text with shell commands. It runs nothing. Risky
@@ -17,7 +17,8 @@ import java.util.Optional;
  */
 final class OutageFixes {
 
-    private static final Set<String> FAILOVER_SETTING_CODES = Set.of("nobody-may-take-over", "sentinel-cannot-vote", "sentinel-settings-differ", "down-after", "node-timeout");
+    private static final Set<String> FAILOVER_SETTING_CODES = Set.of(
+            "nobody-may-take-over", "sentinel-cannot-vote", "sentinel-settings-differ", "down-after", "node-timeout");
 
     private OutageFixes() {}
 
@@ -61,24 +62,29 @@ final class OutageFixes {
                 .or(() -> {
                     Optional<FailoverForecast> forecast = FailoverForecast.of(facts, shard);
                     if (forecast.filter(each -> !each.needsOperator()).isPresent()) {
-                return forecast.map(each -> FixText.of(each.advice()));
-            }
-            Optional<FixText> steps = manualSteps(facts, shard);
-            // A restart is the first thing that an operator tries, so even the summary warns of it.
-            return forecast.map(FailoverForecast::advice)
-                    .or(() -> steps.map(any -> Message.of("doctor.outage.decide")))
-                    .map(advice -> FixText.of(Message.join(Separator.PERIOD, advice, Message.of("doctor.failover.restart-caveat"))).add(steps.orElseGet(FixText::new)));
-        });
+                        return forecast.map(each -> FixText.of(each.advice()));
+                    }
+                    Optional<FixText> steps = manualSteps(facts, shard);
+                    // A restart is the first thing that an operator tries, so even the summary warns of it.
+                    return forecast.map(FailoverForecast::advice)
+                            .or(() -> steps.map(any -> Message.of("doctor.outage.decide")))
+                            .map(advice -> FixText.of(Message.join(
+                                            Separator.PERIOD, advice, Message.of("doctor.failover.restart-caveat")))
+                                    .add(steps.orElseGet(FixText::new)));
+                });
     }
 
     /** While a primary is down, a change of the settings that govern failover amounts to a promotion, so its commands become opt-in. */
     static Finding guardFailoverSettings(ObservedFacts facts, Finding finding) {
-        if (!FAILOVER_SETTING_CODES.contains(finding.code()) || facts.shards().stream().allMatch(ShardServers::hasReachablePrimary)) {
+        if (!FAILOVER_SETTING_CODES.contains(finding.code())
+                || facts.shards().stream().allMatch(ShardServers::hasReachablePrimary)) {
             return finding;
         }
         List<Message> lines = finding.text().fix().split(Separator.LINE).toList();
         FixText steps = lines.stream().skip(1).map(FixText::of).collect(FixText.joining());
-        return finding.withFix(FixText.of(lines.get(0)).addOptIn(Message.of("doctor.outage.may-promote"), steps).toMessage());
+        return finding.withFix(FixText.of(lines.get(0))
+                .addOptIn(Message.of("doctor.outage.may-promote"), steps)
+                .toMessage());
     }
 
     private static Optional<FixText> manualSteps(ObservedFacts facts, ShardServers shard) {
@@ -112,10 +118,12 @@ final class OutageFixes {
                         && PromotionCommands.announceToSentinels(facts, best.address())
                                 .isEmpty())
                 .findFirst();
-        FixText fix = FixText.of(Message.of("doctor.outage.restart", primary.where())).add(describeCandidate(best));
+        FixText fix =
+                FixText.of(Message.of("doctor.outage.restart", primary.where())).add(describeCandidate(best));
         return failoverSentinel.isPresent()
                 ? fix.addOptIn(Message.of("doctor.outage.force"), failoverCommand(facts, failoverSentinel.get()))
-                : fix.addOptIn(Message.of("doctor.outage.promote", best.where()), promoteCommands(facts, best, replicas));
+                : fix.addOptIn(
+                        Message.of("doctor.outage.promote", best.where()), promoteCommands(facts, best, replicas));
     }
 
     private static Message describeCandidate(Server best) {
@@ -124,7 +132,9 @@ final class OutageFixes {
         if (best.hasNeverSynced()) {
             return Message.of("doctor.outage.never-synced", best.where(), keys);
         }
-        return downSeconds > 0 ? Message.of("doctor.outage.link-down", best.where(), keys, downSeconds) : Message.of("doctor.outage.best", best.where(), keys);
+        return downSeconds > 0
+                ? Message.of("doctor.outage.link-down", best.where(), keys, downSeconds)
+                : Message.of("doctor.outage.best", best.where(), keys);
     }
 
     /**
@@ -139,8 +149,8 @@ final class OutageFixes {
         String originalDownAfter = sentinel.masterFields().text(Sentinel.DOWN_AFTER);
         return originalDownAfter.isEmpty()
                 ? failoverCommand
-                : sentinel.setCommand(Sentinel.DOWN_AFTER, "86400000") + "; sleep 1; " + failoverCommand
-                        + "; sleep 3; " + sentinel.setCommandWithRetry(Sentinel.DOWN_AFTER, originalDownAfter);
+                : sentinel.setCommand(Sentinel.DOWN_AFTER, "86400000") + "; sleep 1; " + failoverCommand + "; sleep 3; "
+                        + sentinel.setCommandWithRetry(Sentinel.DOWN_AFTER, originalDownAfter);
     }
 
     private static FixText promoteCommands(ObservedFacts facts, Server best, List<Server> replicas) {
@@ -157,7 +167,9 @@ final class OutageFixes {
                     best.cliCommand("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER")));
         }
         String announcement = PromotionCommands.announceToSentinels(facts, best.address());
- FixText lines = PromotionCommands.explainAnnouncement(announcement).add(best.withPersistStep(best.cliCommand("REPLICAOF NO ONE"))).addCommands(announcement);
+        FixText lines = PromotionCommands.explainAnnouncement(announcement)
+                .add(best.withPersistStep(best.cliCommand("REPLICAOF NO ONE")))
+                .addCommands(announcement);
         replicas.stream()
                 .filter(other -> !other.equals(best))
                 .forEach(other -> lines.add(PromotionCommands.replicaOf(other, best.address())));

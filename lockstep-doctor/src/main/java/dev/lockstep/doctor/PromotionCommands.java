@@ -41,14 +41,14 @@ final class PromotionCommands {
                         .max()
                         .orElse(0);
         // a sentinel would count its own hello as another sentinel
- return all.stream()
+        return all.stream()
                 .filter(sentinel -> !primary.equals(sentinel.namedPrimary()))
                 .flatMap(receiver -> all.stream()
                         .filter(sender -> !sender.equals(receiver))
                         .limit(1)
                         .map(sender -> hello(facts, sender, receiver, primary, epoch)))
                 .collect(Collectors.joining("\n"));
-        }
+    }
 
     /** Explains the commands of {@link #announceToSentinels}, if there are any. */
     static FixText explainAnnouncement(String commands) {

@@ -98,7 +98,8 @@ record Rule(
     }
 
     private static List<Finding> worstFirst(ObservedFacts facts, Stream<Finding> findings) {
-        return FailoverForecast.markConsequences(facts, findings).map(finding -> OutageFixes.guardFailoverSettings(facts, finding))
+        return FailoverForecast.markConsequences(facts, findings)
+                .map(finding -> OutageFixes.guardFailoverSettings(facts, finding))
                 .sorted(Comparator.comparing(Finding::severity).reversed())
                 .toList();
     }

@@ -26,7 +26,7 @@ record Sentinel(
 
     static final String DOWN_AFTER = "down-after-milliseconds";
 
- Location where() {
+    Location where() {
         return queryStatus.where();
     }
 

@@ -1,9 +1,9 @@
 package dev.lockstep.doctor;
 
-import java.util.OptionalLong;
 import dev.lockstep.topology.Message;
 import java.util.List;
 import java.util.Optional;
+import java.util.OptionalLong;
 
 /** Derives a {@link FailoverForecast} from the sentinels' replies to {@code SENTINEL MASTER} and {@code SENTINEL CKQUORUM}. */
 final class SentinelForecast {
@@ -13,7 +13,8 @@ final class SentinelForecast {
 
     private static final long TILT_SECONDS = 30;
 
-    private static final FailoverForecast UNDETECTED = new FailoverForecast(FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.sentinel.undetected"));
+    private static final FailoverForecast UNDETECTED =
+            new FailoverForecast(FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.sentinel.undetected"));
 
     private SentinelForecast() {}
 
@@ -22,11 +23,18 @@ final class SentinelForecast {
         Server primary = shard.primary();
         return primary != null
                 && primary.node().reachable()
-                && facts.sentinels().stream().anyMatch(sentinel -> sentinel.view().reachable()
-                        && sentinel.view().flags().contains("failover_in_progress")
-                        && sentinel.masterFields().values().containsKey("runid")
-                        // Otherwise it is this primary that the sentinel tries to replace.
-                        && !(hasFlag(sentinel, "s_down") && (sentinel.masterFields().is("runid", "") || sentinel.masterFields().is("runid", String.valueOf(primary.node().runId())))));
+                && facts.sentinels().stream()
+                        .anyMatch(sentinel -> sentinel.view().reachable()
+                                && sentinel.view().flags().contains("failover_in_progress")
+                                && sentinel.masterFields().values().containsKey("runid")
+                                // Otherwise it is this primary that the sentinel tries to replace.
+                                && !(hasFlag(sentinel, "s_down")
+                                        && (sentinel.masterFields().is("runid", "")
+                                                || sentinel.masterFields()
+                                                        .is(
+                                                                "runid",
+                                                                String.valueOf(primary.node()
+                                                                        .runId())))));
     }
 
     static Optional<FailoverForecast> of(ObservedFacts facts, ShardServers shard) {
@@ -68,16 +76,22 @@ final class SentinelForecast {
                 .sorted()
                 .toArray()[votes - 1];
         // The election starts only when a quorum agrees, which is later if sentinels were down.
-        OptionalLong agreedMillis = sentinels.stream().filter(sentinel -> hasFlag(sentinel, "o_down")).mapToLong(sentinel -> sentinel.masterFields().number("o-down-time", 0)).max();
+        OptionalLong agreedMillis = sentinels.stream()
+                .filter(sentinel -> hasFlag(sentinel, "o_down"))
+                .mapToLong(sentinel -> sentinel.masterFields().number("o-down-time", 0))
+                .max();
         long lateMillis = agreedMillis.orElse(-detectionMillis);
         if (lateMillis <= FailoverForecast.OVERDUE_MILLIS) {
-            return FailoverForecast.withoutCandidate(shard).or(() -> Optional.of(expected(facts, inProgress, detectionMillis)));
+            return FailoverForecast.withoutCandidate(shard)
+                    .or(() -> Optional.of(expected(facts, inProgress, detectionMillis)));
         }
         if (agreedMillis.isEmpty() && sentinels.size() < quorum) {
             return Optional.of(UNDETECTED); // the sentinels that are out of reach may still see the primary
         }
         long retrySeconds = 2 * sentinels.get(0).masterFields().number("failover-timeout", 180_000) / 1_000;
-        return FailoverForecast.withoutCandidate(shard).or(() -> Optional.of(FailoverForecast.overdue(lateMillis, Message.of("doctor.failover.sentinel.retry", retrySeconds))));
+        return FailoverForecast.withoutCandidate(shard)
+                .or(() -> Optional.of(FailoverForecast.overdue(
+                        lateMillis, Message.of("doctor.failover.sentinel.retry", retrySeconds))));
     }
 
     private static FailoverForecast expected(ObservedFacts facts, boolean inProgress, long detectionMillis) {

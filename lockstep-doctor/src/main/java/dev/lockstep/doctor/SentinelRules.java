@@ -1,11 +1,9 @@
 package dev.lockstep.doctor;
 
-import java.util.TreeMap;
-import java.util.Map;
 import static dev.lockstep.doctor.Query.INFO;
-import static dev.lockstep.doctor.Sentinel.DOWN_AFTER;
 import static dev.lockstep.doctor.Query.SENTINEL_CKQUORUM;
 import static dev.lockstep.doctor.Query.SENTINEL_MASTER;
+import static dev.lockstep.doctor.Sentinel.DOWN_AFTER;
 
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Electorate;
@@ -15,7 +13,9 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.Shard;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -171,7 +171,9 @@ final class SentinelRules {
                                 "doctor.sentinel-doubts",
                                 sentinel.address(),
                                 sentinel.view().flags().replaceFirst("\\bmaster,|,master\\b", "")),
-                        sentinel.view().flags().contains("o_down") ? Message.of("doctor.sentinel-doubts.agreed.risk") : Message.of("doctor.sentinel-doubts.risk"),
+                        sentinel.view().flags().contains("o_down")
+                                ? Message.of("doctor.sentinel-doubts.agreed.risk")
+                                : Message.of("doctor.sentinel-doubts.risk"),
                         Message.of("doctor.sentinel-doubts.fix")));
     }
 
@@ -236,7 +238,9 @@ final class SentinelRules {
     private static void settingsDiffer(ObservedFacts facts, Reporter reporter) {
         for (String name : List.of("quorum", DOWN_AFTER, "failover-timeout")) {
             Map<String, NodeAddress> different = new TreeMap<>();
- facts.sentinels().forEach(sentinel -> different.putIfAbsent(sentinel.masterFields().text(name), sentinel.address()));
+            facts.sentinels()
+                    .forEach(sentinel ->
+                            different.putIfAbsent(sentinel.masterFields().text(name), sentinel.address()));
             if (different.size() > 1) {
                 String recommended = recommendedValue(facts, name);
                 reporter.warn(

@@ -74,7 +74,7 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
     /** Updates the sentinels first, or they would make the chosen server a replica of the primary that they still name. */
     private FixText makePrimary(Server winner) {
         String announcement = PromotionCommands.announceToSentinels(facts, winner.address());
- FixText lines = PromotionCommands.explainAnnouncement(announcement).addCommands(announcement);
+        FixText lines = PromotionCommands.explainAnnouncement(announcement).addCommands(announcement);
         primaries.stream()
                 .filter(other -> !other.equals(winner))
                 .forEach(other -> lines.add(PromotionCommands.replicaOf(other, winner.address())));

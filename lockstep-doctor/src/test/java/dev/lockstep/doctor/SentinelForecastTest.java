@@ -1,10 +1,10 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.ShellText;
 import static dev.lockstep.doctor.Given.info;
 import static dev.lockstep.doctor.Given.settings;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.topology.ShellText;
 import org.junit.jupiter.api.Test;
 
 /** The advice for a dead primary, by what the sentinels report. Their down-after-milliseconds is 5000, and their quorum 2. */
@@ -47,20 +47,29 @@ class SentinelForecastTest {
     @Test
     void aFailoverIsLateByTheTimeSinceTheQuorumAgreed() {
         String flags = "s_down,o_down,master,failover_in_progress";
-        assertWaits(sentinels(outage(), "", flags, "s-down-time", "90000", "o-down-time", "900"), "The sentinels are failing over now");
+        assertWaits(
+                sentinels(outage(), "", flags, "s-down-time", "90000", "o-down-time", "900"),
+                "The sentinels are failing over now");
 
-        assertThat(sentinels(outage(), "", flags, "s-down-time", "90000", "o-down-time", "80000").cure("no-primary"))
+        assertThat(sentinels(outage(), "", flags, "s-down-time", "90000", "o-down-time", "80000")
+                        .cure("no-primary"))
                 .startsWith("The automatic failover is 80 s overdue");
     }
 
     @Test
     void theLeaderThatStillReconfiguresReplicasIsNoFindingOfItsOwn() {
         String flags = "s_down,o_down,master,failover_in_progress";
-        Given finishing = Given.group().primary(info(), settings()).replica(info("master_link_status", "down"), settings());
+        Given finishing =
+                Given.group().primary(info(), settings()).replica(info("master_link_status", "down"), settings());
         Given doubting = Given.group().primary(info(), settings());
 
-        assertThat(sentinels(finishing, "", flags, "runid", "of the former primary").found()).isNotEmpty().allMatch(Finding::awaitsFailover);
-        assertThat(sentinels(doubting, "", flags, "runid", "r").found()).isNotEmpty().noneMatch(Finding::awaitsFailover);
+        assertThat(sentinels(finishing, "", flags, "runid", "of the former primary")
+                        .found())
+                .isNotEmpty()
+                .allMatch(Finding::awaitsFailover);
+        assertThat(sentinels(doubting, "", flags, "runid", "r").found())
+                .isNotEmpty()
+                .noneMatch(Finding::awaitsFailover);
     }
 
     @Test
@@ -68,18 +77,32 @@ class SentinelForecastTest {
         Fields excluded = settings("replica-priority", "0");
         String command = "redis-cli -h 10.0.0.2 -p 6379 CONFIG SET replica-priority 100";
 
-        assertThat(Given.group().primary(info(), settings()).replica(info(), excluded).cure("nobody-may-take-over").lines()).contains(command);
-        assertThat(Given.group().silentPrimary().replica(info(), excluded).cure("nobody-may-take-over").lines())
+        assertThat(Given.group()
+                        .primary(info(), settings())
+                        .replica(info(), excluded)
+                        .cure("nobody-may-take-over")
+                        .lines())
+                .contains(command);
+        assertThat(Given.group()
+                        .silentPrimary()
+                        .replica(info(), excluded)
+                        .cure("nobody-may-take-over")
+                        .lines())
                 .contains("# " + command)
                 .noneMatch(ShellText::isCommand);
     }
 
     @Test
     void theRisksOfARestartAndOfAnEmptyReplicaAreNamed() {
-        Given given = Given.group().silentPrimary().replica(info("master_link_status", "down", "master_link_down_since_seconds", "-1"), settings());
+        Given given = Given.group()
+                .silentPrimary()
+                .replica(info("master_link_status", "down", "master_link_down_since_seconds", "-1"), settings());
         String fix = sentinels(given, "NOQUORUM", "master,disconnected").cure("no-primary");
 
-        assertThat(fix.lines().findFirst()).get().asString().contains("Start the missing sentinels", "Do not restart a primary without persistence");
+        assertThat(fix.lines().findFirst())
+                .get()
+                .asString()
+                .contains("Start the missing sentinels", "Do not restart a primary without persistence");
         assertThat(fix).contains("has not synced since it started, and has 0 keys");
     }
 

@@ -9,8 +9,7 @@ package dev.lockstep.drill;
 public enum Anomaly {
     OWN_WRITE_NOT_READ("read-your-writes violation", "A session read a value older than its own last write."),
     READ_WENT_BACK("non-monotonic read", "A session read a value older than one it had already read."),
-    STALENESS_EXCEEDED(
-            "staleness bound exceeded", "A read returned data older than the configured maximum staleness."),
+    STALENESS_EXCEEDED("staleness bound exceeded", "A read returned data older than the configured maximum staleness."),
     NEAR_CACHE_TOO_OLD(
             "near-cache value too old", "A near cache returned data older than the configured maximum staleness."),
     ROLLBACK_NOT_REPORTED(

@@ -53,8 +53,9 @@ final class CampaignResults {
     Campaign.@Nullable Entry find(long seed, String command) {
         Campaign.Entry entry = entriesBySeed.get(seed);
         if (entry != null && !entry.command().equals(command)) {
-            throw new IllegalArgumentException(file + " already contains a result for seed " + seed
-                    + " from a run with different settings (" + entry.command() + "). Choose another directory with --out");
+            throw new IllegalArgumentException(
+                    file + " already contains a result for seed " + seed + " from a run with different settings ("
+                            + entry.command() + "). Choose another directory with --out");
         }
         return entry;
     }

@@ -31,7 +31,8 @@ final class CheckLabels {
                 "duplicate list elements seen during the copy";
             case "counters that have not grown by what was acknowledged" ->
                 "counters that do not match the acknowledged increments";
-            case "changes of databases that the target missed" -> "FLUSHDB, SWAPDB or related writes missing from the target";
+            case "changes of databases that the target missed" ->
+                "FLUSHDB, SWAPDB or related writes missing from the target";
             case "values read at the target that the source did not have" ->
                 "values read from the target that the source never had";
             case "thawed members that did not give way to their successor" ->

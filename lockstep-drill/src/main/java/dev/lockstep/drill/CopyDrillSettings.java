@@ -160,7 +160,8 @@ public record CopyDrillSettings(
         for (CopyFault fault : faults) {
             DrillSettings.require(
                     isApplicable(fault, source, target),
-                    "The fault " + fault.id() + " is not supported for a sync from " + describe(source) + " to " + describe(target));
+                    "The fault " + fault.id() + " is not supported for a sync from " + describe(source) + " to "
+                            + describe(target));
         }
         faults = EnumSet.copyOf(faults);
     }

@@ -200,7 +200,8 @@ public record CopyResult(
                 "Sync from " + route + ": the target matches the source (" + Formats.count(figures.keys(), "key")
                         + ") after " + summary + ".";
             case INVALID ->
-                "Sync from " + route + " failed its checks after " + summary + ". First failure: " + firstReason() + ".";
+                "Sync from " + route + " failed its checks after " + summary + ". First failure: " + firstReason()
+                        + ".";
             case UNKNOWN -> "The drill of a sync from " + route + " is inconclusive: " + firstReason() + ".";
         };
     }

@@ -215,7 +215,8 @@ public record DatabaseResult(
                 "Not counted as stale reads: an older Lockstep version returned the value, or a \"soon equal\""
                         + " cache did while its process could reach only the replica.",
                 cache -> cache.figures().excused());
-        table.addCount("values refreshed before expiry", cache -> cache.figures().refreshes());
+        table.addCount(
+                "values refreshed before expiry", cache -> cache.figures().refreshes());
         table.addCount("transactions committed", cache -> cache.figures().commits());
         table.addCount("failed calls", cache -> cache.figures().failed());
         // part() is the latency that the cache added to a transaction.
@@ -291,8 +292,9 @@ public record DatabaseResult(
     /** One sentence for each fault of a pod. */
     List<String> podFaultLines() {
         return podFaults.stream()
-                .map(fault -> "application process " + fault.pod() + ": " + DatabaseFaultTable.description(fault.kind()) + " from "
-                        + Formats.timestamp(fault.fromNanos()) + " to " + Formats.timestamp(fault.healedNanos()))
+                .map(fault -> "application process " + fault.pod() + ": " + DatabaseFaultTable.description(fault.kind())
+                        + " from " + Formats.timestamp(fault.fromNanos()) + " to "
+                        + Formats.timestamp(fault.healedNanos()))
                 .toList();
     }
 }

@@ -78,11 +78,12 @@ final class PrimaryRoute {
                 || isolated;
         if (paused) {
             setUnavailable(
-                    isolated ? "The primary " + address + " may be cut off by a network partition" : "The sentinels"
-                            + " are failing over " + address);
+                    isolated
+                            ? "The primary " + address + " may be cut off by a network partition"
+                            : "The sentinels" + " are failing over " + address);
         } else if (!primary.reachable() && (verifier == null || !verifier.isBusy())) {
-            setUnavailable("The primary " + address + " failed its health check: " + primary.problem()
-                    + successorProblems());
+            setUnavailable(
+                    "The primary " + address + " failed its health check: " + primary.problem() + successorProblems());
         } else if (verifier != null && verifier.isVerified()) {
             setAvailable(address, verifier);
             if (connectFailure != null && nowNanos - connectFailure.lastNanos > CONNECT_FAILURE_NANOS) {

@@ -27,8 +27,10 @@ final class RejectionLog {
     void update(long nowNanos) {
         if (rejections > 0 && nowNanos - minuteEndNanos >= 0) {
             if (rejections > LINES_PER_MINUTE) {
-                LOG.warn("Additional client connections that failed in the last minute (not logged"
-                        + " individually): {}", rejections - LINES_PER_MINUTE);
+                LOG.warn(
+                        "Additional client connections that failed in the last minute (not logged"
+                                + " individually): {}",
+                        rejections - LINES_PER_MINUTE);
             }
             rejections = 0;
         }

@@ -151,7 +151,9 @@ final class RiskMonitor {
         if (warning == null) {
             ticksSeen.remove(risk);
             if (reported.remove(risk) != null) {
-                LOG.info("The problem reported earlier ({}) is resolved", risk.name().toLowerCase(Locale.ROOT));
+                LOG.info(
+                        "The problem reported earlier ({}) is resolved",
+                        risk.name().toLowerCase(Locale.ROOT));
             }
         } else if (ticksSeen.merge(risk, 1, Integer::sum) >= TICKS_UNTIL_REPORTED
                 && !warning.equals(reported.put(risk, warning))) {

@@ -28,6 +28,6 @@ class CacheSpecTest {
     @Test
     void refusesWhatNoNearCacheCanDo() {
         assertThatThrownBy(() -> SPEC.near(0, Duration.ofMillis(50))).hasMessageContaining("at least 1");
-        assertThatThrownBy(() -> SPEC.near(100, Duration.ofMillis(19))).hasMessageContaining("PT0.02S");
+        assertThatThrownBy(() -> SPEC.near(100, Duration.ofMillis(19))).hasMessageContaining("between 20 ms and");
     }
 }

@@ -192,7 +192,7 @@ class FollowSetUpIT {
         FollowingPod.publish(database, "t");
         redis.primary().command("ACL", "SETUSER", "default", "-time", "-pttl", "-pexpireat");
         try (FollowingPod pod = new FollowingPod(redis.uri(), database.url)) {
-            String rights = refusal(pod, "t(id)").replaceFirst("(?s).*Its user needs ", "");
+            String rights = refusal(pod, "t(id)").replaceFirst("(?s).*The Redis user needs ", "");
             redis.primary().command(("ACL SETUSER default " + rights).split(" ", -1));
             pod.following("allowed", "t(id)", ROW);
         }

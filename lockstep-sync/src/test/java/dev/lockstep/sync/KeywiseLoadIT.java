@@ -75,7 +75,7 @@ class KeywiseLoadIT {
                     long work = dumpMicros(source) - before;
                     long unpaid = 2 * longestDumpMicros(source) + 40_000;
                     assertThat(work - unpaid).isLessThan(TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - began) / 20);
-                    assertThat(hotKeys).singleElement().asString().contains("'ranking'", "lags by about");
+                    assertThat(hotKeys).singleElement().asString().contains("'ranking'", "lag by about");
                     Awaitility.await()
                             .atMost(BOUND)
                             .until(() -> sync.progress().lanes().get(0).lagMillis() > 200);

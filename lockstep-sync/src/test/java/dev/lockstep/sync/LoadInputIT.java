@@ -139,7 +139,8 @@ class LoadInputIT {
         LoadResult result = load(target, file("a.aof", bytes.toByteArray())).run();
 
         assertThat(server.command("GET", "n")).isEqualTo("" + scripts);
-        assertThat(result.warnings()).anyMatch(text -> text.contains("A script failed") && text.contains("late"));
+        assertThat(result.warnings())
+                .anyMatch(text -> text.contains("A script from the AOF failed") && text.contains("late"));
         assertThat(new InfoText(String.valueOf(server.command("INFO", "stats"))).number("total_reads_processed", 0))
                 .isLessThan(scripts);
     }

@@ -258,9 +258,9 @@ class LoadTargetIT {
     void permissionsAreCheckedForEachCommandAndKey() throws Exception {
         Path file = file("SET a 1 PXAT " + SOON, "RPUSH b secret", "SET c 1");
 
-        assertRefused(with(Existing.WIPE, asUser(file, "~*", "-rpush")), "needs RPUSH");
-        assertRefused(with(Existing.WIPE, asUser(file, "~*", "-pexpireat")), "needs PEXPIREAT");
-        assertRefused(with(Existing.WIPE, asUser(file, "~lockstep:*", "~a", "~b")), "needs SET");
+        assertRefused(with(Existing.WIPE, asUser(file, "~*", "-rpush")), "requires RPUSH");
+        assertRefused(with(Existing.WIPE, asUser(file, "~*", "-pexpireat")), "requires PEXPIREAT");
+        assertRefused(with(Existing.WIPE, asUser(file, "~lockstep:*", "~a", "~b")), "requires SET");
 
         with(Existing.WIPE, asUser(file, "~*", "-flushall", "-restore", "-acl", "-discard"))
                 .run();

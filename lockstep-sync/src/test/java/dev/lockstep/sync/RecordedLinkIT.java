@@ -184,7 +184,7 @@ class RecordedLinkIT {
     void theValueOfAModuleThatTheTargetLacksIsNamed() throws Exception {
         PlayedLink link = PlayedLink.recorded("/redis-8.8-module.psync");
         try (Between between = playing(link)) {
-            String[] words = {"key 'mod'", "the type 'test__rdb' of a module", "--exclude"};
+            String[] words = {"key 'mod'", "the module type 'test__rdb'", "--exclude"};
             if (Releases.knows(
                     target, "XNACK")) { // no value can be too new for this target, so sync does not look ahead
                 try (Sync sync = through(between).start()) {

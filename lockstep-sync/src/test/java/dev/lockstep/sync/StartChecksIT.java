@@ -288,7 +288,7 @@ class StartChecksIT {
 
             cluster.primary().command("CLUSTER", "DELSLOTS", "9000");
             SyncSettings toPart = between(source.uri(), cluster.uri());
-            assertThat(obstacles(toPart)).singleElement().asString().contains("serves the slots 9000");
+            assertThat(obstacles(toPart)).singleElement().asString().contains("has no owner for slots 9000");
             assertThatThrownBy(toPart::start)
                     .isInstanceOfSatisfying(
                             SyncException.class,

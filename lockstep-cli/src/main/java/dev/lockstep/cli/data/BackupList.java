@@ -141,6 +141,7 @@ record BackupList(
         }
         damage.forEach(place -> output.line("Corrupt: " + place));
         output.line("This listing does not verify checksums. To verify them, run:");
-        output.line("  " + Output.commandName() + " verify '" + folder.toString().replace("'", "'\\''") + "'");
+        output.line(
+                "  " + Output.commandName() + " verify '" + folder.toString().replace("'", "'\\''") + "'");
     }
 }

@@ -68,7 +68,7 @@ import picocli.CommandLine.Option;
             "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Exit codes (see also ${ROOT-COMMAND-NAME} --help):",
-            "  0    stopped by Ctrl-C, or --until-caught-up, a cut-over or a file import completed",
+            "  0    stopped by Ctrl-C, or --until-caught-up, a cut-over or a load completed",
             "  3    source and target differ at the cut-over, or --salvage skipped data",
             "  130  --until-caught-up, --cut-over or a file import was interrupted",
             "",

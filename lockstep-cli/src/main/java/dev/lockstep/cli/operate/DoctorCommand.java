@@ -1,6 +1,5 @@
 package dev.lockstep.cli.operate;
 
-import java.util.Locale;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.DeploymentConverter;
@@ -17,9 +16,9 @@ import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.concurrent.Callable;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -70,9 +69,7 @@ public final class DoctorCommand implements Callable<Integer> {
             description = "Explain a check. With a URI, also show its findings in full.")
     private @Nullable String explain;
 
-    @Option(
-            names = "--fix-script",
-            description = "Print the fixes as a shell script. Risky commands are disabled.")
+    @Option(names = "--fix-script", description = "Print the fixes as a shell script. Risky commands are disabled.")
     private boolean fixScript;
 
     @Option(
@@ -140,9 +137,16 @@ public final class DoctorCommand implements Callable<Integer> {
     /** Suggests the codes that share a word with the typed one, or else all. */
     private static String unknownCode(String typed) {
         List<String> words = List.of(typed.toLowerCase(Locale.ROOT).split("[-_ ]", -1));
-        List<String> codes = Stream.concat(Doctor.codes().stream(), BackupReport.CODES.stream()).sorted().toList();
-        List<String> similar = codes.stream().filter(code -> Stream.of(code.split("-", -1)).anyMatch(words::contains)).toList();
-        return "Unknown code for --explain. " + (similar.isEmpty() ? "Expected one of: " + String.join(", ", codes) : "Similar codes: " + String.join(", ", similar))
+        List<String> codes = Stream.concat(Doctor.codes().stream(), BackupReport.CODES.stream())
+                .sorted()
+                .toList();
+        List<String> similar = codes.stream()
+                .filter(code -> Stream.of(code.split("-", -1)).anyMatch(words::contains))
+                .toList();
+        return "Unknown code for --explain. "
+                + (similar.isEmpty()
+                        ? "Expected one of: " + String.join(", ", codes)
+                        : "Similar codes: " + String.join(", ", similar))
                 + ". For the codes that only watch reports, see docs/watch.md";
     }
 
@@ -152,7 +156,8 @@ public final class DoctorCommand implements Callable<Integer> {
         List<Report> reports = new ArrayList<>();
         for (NamedDeployment each : deployments) {
             // A person wants the advice now. For a script, a short failover has never been a failure.
-            Report report = accepted.filter(each.name, isShort ? Doctor.examineNow(each.deployment) : Doctor.examine(each.deployment));
+            Report report = accepted.filter(
+                    each.name, isShort ? Doctor.examineNow(each.deployment) : Doctor.examine(each.deployment));
             reports.add(report);
             if (isLong) {
                 output.lines(DoctorText.lines(report));
@@ -180,7 +185,7 @@ public final class DoctorCommand implements Callable<Integer> {
                         .lines());
             } else {
                 DoctorSummary summary = new DoctorSummary(Output.terminalColumns());
- reports.forEach(summary::add);
+                reports.forEach(summary::add);
                 backups.forEach(summary::add);
                 summary.addAccepted(accepted.accepted());
                 stdout.lines((findings.isEmpty() ? summary : summary.addHint()).lines());

@@ -1,6 +1,5 @@
 package dev.lockstep.cli.operate;
 
-import dev.lockstep.doctor.Severity;
 import static org.jline.utils.AttributedStyle.BOLD;
 import static org.jline.utils.AttributedStyle.DEFAULT;
 
@@ -10,6 +9,7 @@ import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.doctor.Promises;
 import dev.lockstep.doctor.Report;
+import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.ShellText;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -29,9 +29,9 @@ final class DoctorSummary {
     private static final int MAX_COLUMNS = 100;
     private static final int MIN_COLUMNS = 40;
     /** Leaves room for the last hint and the prompt on a screen of 24 lines. */
- private static final int MAX_LINES = 20;
+    private static final int MAX_LINES = 20;
 
- private static final int MAX_PROBLEMS = 3;
+    private static final int MAX_PROBLEMS = 3;
     private static final String GUTTER = "| ";
     private static final String INDENT = "  ";
 
@@ -55,11 +55,16 @@ final class DoctorSummary {
         boolean fitsOneLine = GUTTER.length() + report.deployment().length() + 2 + totals.length() <= columns;
         blankLine().paragraph("", report.deployment(), BOLD, fitsOneLine ? "  " + totals : "");
         text("", fitsOneLine ? "" : totals);
-        if (findings.size() < report.findings().size() && findings.stream().noneMatch(finding -> finding.code().equals("no-primary"))) {
+        if (findings.size() < report.findings().size()
+                && findings.stream().noneMatch(finding -> finding.code().equals("no-primary"))) {
             blankLine().text("", "NOTE: " + DoctorText.FAILOVER_FINISHING);
         }
-        addGrouped(findings.stream().filter(finding -> finding.severity() != Severity.NOTE).toList());
-        addNotes(findings.stream().filter(finding -> finding.severity() == Severity.NOTE).toList());
+        addGrouped(findings.stream()
+                .filter(finding -> finding.severity() != Severity.NOTE)
+                .toList());
+        addNotes(findings.stream()
+                .filter(finding -> finding.severity() == Severity.NOTE)
+                .toList());
         addNotChecked(report.notChecked());
         Promises.describe(report.unkeptPromises()).forEach(text -> blankLine().text("", text));
         return this;

@@ -32,9 +32,10 @@ import org.jline.utils.AttributedStyle;
  */
 final class DoctorText {
 
-    static final String FAILOVER_FINISHING = "a failover is finishing, and the replicas are switching to the new primary";
+    static final String FAILOVER_FINISHING =
+            "a failover is finishing, and the replicas are switching to the new primary";
 
- private static final String MARGIN = "  ";
+    private static final String MARGIN = "  ";
 
     private DoctorText() {}
 

@@ -1,21 +1,21 @@
 package dev.lockstep.cli.operate;
 
-import dev.lockstep.topology.ShellText;
-import dev.lockstep.doctor.Finding;
-import java.util.Optional;
 import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.DurationConverter;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Screen;
 import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Observation;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.doctor.Snapshot;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.TopologyException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -113,7 +113,8 @@ public final class StatusCommand implements Callable<Integer> {
                 show(toStatus(observation, observation.snapshot()), output::lines, output);
                 return failOn != null ? ExitCode.FINDINGS : ExitCode.CANNOT_CONNECT;
             }
-            outage.ifPresent(finding -> output.progress(ShellText.inert("The primary is down. " + finding.fixSummary())));
+            outage.ifPresent(
+                    finding -> output.progress(ShellText.inert("The primary is down. " + finding.fixSummary())));
             try {
                 observation.awaitPrimary();
             } catch (TopologyException e) {

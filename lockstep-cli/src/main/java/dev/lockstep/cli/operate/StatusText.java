@@ -50,7 +50,8 @@ final class StatusText {
                 lines.add(new AttributedString("  " + ShellText.inert(finding.advice())));
             }
         }
-        if (findings.size() < status.findings().size() && findings.stream().noneMatch(finding -> finding.kind().equals("no-primary"))) {
+        if (findings.size() < status.findings().size()
+                && findings.stream().noneMatch(finding -> finding.kind().equals("no-primary"))) {
             lines.add(new AttributedString("NOTE: " + DoctorText.FAILOVER_FINISHING));
         }
         if (!findings.stream().allMatch(FindingStatus::failoverExpected)) {

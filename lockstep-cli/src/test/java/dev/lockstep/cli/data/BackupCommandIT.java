@@ -222,7 +222,7 @@ class BackupCommandIT {
             awaitMoment(folder);
             limitFiles(backup, "50000");
             source.primary().command("APPEND", "key", "x".repeat(100_000));
-            await().atMost(BOUND).until(() -> backup.err().contains("cannot be written"));
+            await().atMost(BOUND).until(() -> backup.err().matches("(?s).*(cannot be written|Cannot write).*"));
             limitFiles(backup, "unlimited");
 
             awaitMoment(folder);

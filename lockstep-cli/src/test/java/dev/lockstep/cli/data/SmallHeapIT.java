@@ -40,7 +40,7 @@ class SmallHeapIT {
     private static void assertNoVerdict(Child child) throws Exception {
         assertThat(child.end()).as(child.err()).isEqualTo(1);
         assertThat(child.err())
-                .contains("byte 0 of", "large.aof does not fit", "JDK_JAVA_OPTIONS=-Xmx")
+                .contains("Out of memory reading", "large.aof at byte 0", "JDK_JAVA_OPTIONS=-Xmx")
                 .doesNotContainIgnoringCase("damage", "sound", "\tat ");
     }
 

@@ -89,6 +89,6 @@ class DoctorCommandIT {
         });
         assertThat(Run.of("doctor", "--explain", "unknown").err()).contains("Expected one of: address-spreads, ");
         assertThat(Run.of("doctor", "--explain", "quorum").err()).contains("Similar codes: no-quorum.");
- assertThat(Run.of("doctor").code()).isEqualTo(2);
+        assertThat(Run.of("doctor").code()).isEqualTo(2);
     }
 }

@@ -82,8 +82,7 @@ class FailoverAdviceIT {
             last.kill();
 
             assertThat(Run.of("doctor", uri(cluster)).out())
-                    .contains(
-                            "a majority of the primaries, and only 1 of 3 is up", "CLUSTER FAILOVER TAKEOVER")
+                    .contains("a majority of the primaries, and only 1 of 3 is up", "CLUSTER FAILOVER TAKEOVER")
                     .doesNotContain("Wait.");
         }
     }
@@ -93,7 +92,9 @@ class FailoverAdviceIT {
         try (LocalDeployment group = LocalRedis.sentinel().downAfter(DETECTION).start()) {
             group.primary().kill();
 
-            assertThat(Run.of("doctor", "--format", "short", group.uri().replace("#", "?timeout=10m#")).out()).contains("Wait. ");
+            assertThat(Run.of("doctor", "--format", "short", group.uri().replace("#", "?timeout=10m#"))
+                            .out())
+                    .contains("Wait. ");
         }
     }
 
@@ -107,8 +108,10 @@ class FailoverAdviceIT {
             primary.kill();
             replica.restart();
 
-            await().atMost(DETECTION).untilAsserted(() -> assertThat(Run.of("doctor", uri(cluster)).out())
-                    .contains("no replica has synced since its restart", "Warning: the best replica"));
+            await().atMost(DETECTION)
+                    .untilAsserted(
+                            () -> assertThat(Run.of("doctor", uri(cluster)).out())
+                                    .contains("no replica has synced since its restart", "Warning: the best replica"));
         }
     }
 
@@ -119,8 +122,10 @@ class FailoverAdviceIT {
             LocalServer primary = cluster.primary(0);
             primary.kill();
 
-            await().atMost(DETECTION).untilAsserted(() -> assertThat(Run.of("status", uri(cluster)).out())
-                    .contains("NOTE: the cluster still lists the failed node 127.0.0.1:" + primary.port()));
+            await().atMost(DETECTION)
+                    .untilAsserted(() -> assertThat(
+                                    Run.of("status", uri(cluster)).out())
+                            .contains("NOTE: the cluster still lists the failed node 127.0.0.1:" + primary.port()));
         }
     }
 

@@ -156,7 +156,9 @@ class PastedReportsIT {
             summary.add(new Report(reported, 1, List.of(finding(reported)), unchecked));
             summary.addExplanation("code", reported, List.of(finding(reported)));
         }
-        String all = summary.lines().stream().map(line -> "(eval " + RedisCli.quoted(line.toString()) + ")").collect(Collectors.joining("\n"));
+        String all = summary.lines().stream()
+                .map(line -> "(eval " + RedisCli.quoted(line.toString()) + ")")
+                .collect(Collectors.joining("\n"));
 
         assertThat(paste(shell, all + "\nlockstep end")).containsExactly("end");
     }
@@ -164,7 +166,8 @@ class PastedReportsIT {
     @ParameterizedTest
     @MethodSource("shells")
     void theFixScriptRunsOnlyTheSafeCommands(List<String> shell) throws Exception {
-        String script = Stream.concat(FixScript.header().stream(),
+        String script = Stream.concat(
+                        FixScript.header().stream(),
                         AWKWARD.stream()
                                 .flatMap(reported -> FixScript.lines(reported, List.of(finding(reported))).stream()))
                 .collect(Collectors.joining("\n"));

@@ -31,6 +31,7 @@ class ScreenTest {
     @Test
     void linesThatAreTooManyAreCounted() {
         assertThat(fitted(40, 3, "a", "b", "c")).containsExactly("a", "b", "c");
-        assertThat(fitted(40, 3, "a", "b", "c", "d")).containsExactly("a", "b", "... 2 more lines (enlarge the window)");
+        assertThat(fitted(40, 3, "a", "b", "c", "d"))
+                .containsExactly("a", "b", "... 2 more lines (enlarge the window)");
     }
 }

@@ -23,7 +23,12 @@ public final class NoPrimary {
             return inShard(shard, cluster, Message.of("doctor.no-primary.none"));
         }
         Message cause = Objects.requireNonNullElse(primary.problemMessage(), Message.EMPTY);
-        return inShard(shard, cluster, primary.cause().isOutOfReach() ? Message.of("doctor.no-primary.unreachable", primary.address(), cause) : Message.of("doctor.no-primary.unavailable", primary.address(), cause));
+        return inShard(
+                shard,
+                cluster,
+                primary.cause().isOutOfReach()
+                        ? Message.of("doctor.no-primary.unreachable", primary.address(), cause)
+                        : Message.of("doctor.no-primary.unavailable", primary.address(), cause));
     }
 
     /** In a cluster, puts the shard's slots or name before a problem. */

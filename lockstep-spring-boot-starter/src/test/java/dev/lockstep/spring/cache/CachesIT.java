@@ -123,7 +123,7 @@ class CachesIT {
             caches.getCache("shop:goods").get("apple");
             assertThat(output).containsOnlyOnce("lockstep.near-cache.shopgoods: the cache shop:goods is not matched");
             caches.getCache("shop:goods").get("apple");
-            assertThat(output).containsOnlyOnce("write lockstep.near-cache.[shop\\:goods]");
+            assertThat(output).containsOnlyOnce("use lockstep.near-cache.[shop\\:goods]");
         });
     }
 
@@ -442,7 +442,7 @@ class CachesIT {
             assertThat(application).hasFailed();
             assertThat(Stream.iterate(application.getStartupFailure(), cause -> cause != null, Throwable::getCause)
                             .map(Throwable::getMessage))
-                    .anyMatch(message -> message.contains("lease is PT0.001S"))
+                    .anyMatch(message -> message.contains("but was 1 ms"))
                     .anyMatch(message -> message.contains("lockstep.near-cache.prices"));
         });
     }

@@ -111,7 +111,7 @@ final class AppliedTwiceChecker implements Checker {
                         Anomaly.APPLIED_TWICE,
                         atNanos,
                         observation + ", which is " + (surplus - unknownIncrements)
-                            + " more than expected from the number of INCR calls"));
+                                + " more than expected from the number of INCR calls"));
             }
             unknownIncrements = Math.max(0, unknownIncrements - surplus);
             highestValue = value;

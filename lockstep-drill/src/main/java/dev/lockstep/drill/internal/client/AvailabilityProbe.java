@@ -108,8 +108,8 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
         for (Thread thread : threads) {
             thread.join(2 * TIMEOUT.toMillis());
             if (thread.isAlive()) {
-                throw new IllegalStateException(
-                        "A Redis call did not return after its timeout. Stack trace: " + List.of(thread.getStackTrace()));
+                throw new IllegalStateException("A Redis call did not return after its timeout. Stack trace: "
+                        + List.of(thread.getStackTrace()));
             }
         }
         return outages.stream()

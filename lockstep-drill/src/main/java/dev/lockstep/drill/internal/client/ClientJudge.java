@@ -110,8 +110,8 @@ final class ClientJudge {
             if (count > 0) {
                 invalidReasons.add(finding.anomaly().title() + ": " + count + " of " + finding.judged() + " checked");
             } else if (finding.judged() == 0 && applies(finding, history)) {
-                inconclusiveReasons.add("Cannot check for \"" + finding.anomaly().title()
-                        + "\": the drill made no call that this check applies to");
+                inconclusiveReasons.add("Cannot check for \""
+                        + finding.anomaly().title() + "\": the drill made no call that this check applies to");
             }
         }
         if (!invalidReasons.isEmpty()) {

@@ -174,7 +174,8 @@ final class CopyCutOver {
     private void disconnectWriterAndUnpause() throws InterruptedException {
         CopyWriter writer = source.writer();
         if (stopRequestedAtNanos.isDone() && !waiter.tryAwait(writer::hasPolled, EXIT_TIMEOUT)) {
-            verifier.markInconclusive("the source did not respond to any poll of the test consumer during the cut-over");
+            verifier.markInconclusive(
+                    "the source did not respond to any poll of the test consumer during the cut-over");
         }
         writer.abort();
         writer.close();
@@ -210,8 +211,8 @@ final class CopyCutOver {
             String memberLabel = exits.size() == 1 ? label : label + " " + member;
             Copier.Exit exit = exits.get(member).getNow(null);
             if (exit == null) {
-                mismatches.add(memberLabel + " did not exit within " + Formats.duration(EXIT_TIMEOUT) + "; last output: "
-                        + copiers.get(member).kill());
+                mismatches.add(memberLabel + " did not exit within " + Formats.duration(EXIT_TIMEOUT)
+                        + "; last output: " + copiers.get(member).kill());
             } else if (!expected.test(exit)) {
                 mismatches.add(memberLabel + " exited with: " + exit.lastOutput());
             }

@@ -293,8 +293,8 @@ public final class CopyExecution implements AutoCloseable {
 
     private void awaitLive(BooleanSupplier live) throws InterruptedException {
         if (!waiter.tryAwait(live, LIVE_TIMEOUT)) {
-            String message = "sync did not reach the live phase within " + Formats.duration(LIVE_TIMEOUT) + "; last state: "
-                    + copiers.state().describe();
+            String message = "sync did not reach the live phase within " + Formats.duration(LIVE_TIMEOUT)
+                    + "; last state: " + copiers.state().describe();
             liveTimeouts.add(message);
             throw new IllegalStateException(message);
         }
@@ -328,7 +328,8 @@ public final class CopyExecution implements AutoCloseable {
             // After a slot has moved to another member's shard, two members follow that shard, so the members' total
             // exceeds the shard count.
             if (lastState.shards() <= source.side().shards()) {
-                verifier.markInconclusive("no slot was migrated between shards that are handled by different sync processes");
+                verifier.markInconclusive(
+                        "no slot was migrated between shards that are handled by different sync processes");
             }
         }
     }

@@ -128,7 +128,7 @@ final class CopyVerifier {
         add(finding);
         if (finding.judged() < MIN_SAMPLE_SIZE) {
             markInconclusive("too few values were read from the target during the sync: " + finding.judged() + ", but "
- + MIN_SAMPLE_SIZE + " are required");
+                    + MIN_SAMPLE_SIZE + " are required");
         }
     }
 
@@ -174,7 +174,7 @@ final class CopyVerifier {
         }
         if (source.acknowledgedCount() < MIN_SAMPLE_SIZE) {
             markInconclusive("too few writes were acknowledged: " + source.acknowledgedCount() + ", but "
- + MIN_SAMPLE_SIZE + " are required");
+                    + MIN_SAMPLE_SIZE + " are required");
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

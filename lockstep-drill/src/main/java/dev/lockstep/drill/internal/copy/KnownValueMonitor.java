@@ -87,7 +87,7 @@ final class KnownValueMonitor implements AutoCloseable {
             violations.add(PREFIX + key + " was [" + value + "] in the target, a value that the source never had");
         } else if (number < latestWriteNumbers[key] && !mayRollBack) {
             violations.add(PREFIX + key + " in the target went back from version " + latestWriteNumbers[key]
- + " to version " + number);
+                    + " to version " + number);
         } else {
             latestWriteNumbers[key] = number;
         }

@@ -74,7 +74,10 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
     /** Waits until this pod reads the database's replication log, from which it invalidates the first cache. */
     void awaitFollowing() throws InterruptedException {
         new Waiter(System::nanoTime)
-                .await(runs.get(0)::isFollower, Duration.ofMinutes(1), "the application process is reading the database's change log");
+                .await(
+                        runs.get(0)::isFollower,
+                        Duration.ofMinutes(1),
+                        "the application process is reading the database's change log");
     }
 
     /**

@@ -303,7 +303,8 @@ final class CacheRun {
             boolean replied = waiter.tryAwait(probe::sendHeartbeat, CALL_TIMEOUT);
             invalidationGaps.addAll(probe.gaps());
             if (!replied) {
-                inconclusiveReason = "Application process " + pod + " received no reply from Redis at the end of the drill";
+                inconclusiveReason =
+                        "Application process " + pod + " received no reply from Redis at the end of the drill";
                 invalidationGaps.add(new InvalidationGap(
                         0, CacheHistory.NEVER)); // without a reply, it is unknown what a failover has lost
             }

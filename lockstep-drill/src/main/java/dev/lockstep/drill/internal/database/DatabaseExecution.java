@@ -199,8 +199,9 @@ public final class DatabaseExecution implements AutoCloseable {
             if (recovery.hasTimedOut(pods.completedTransactions(baseline))) {
                 stuckWritersByCache[cache] = unrecovered;
             } else if (unrecovered > 0) {
-                inconclusiveReason = "Cannot measure recovery: even the baseline writers, which use no cache, did not recover within "
-                        + Formats.duration(WRITER_RECOVERY_TIMEOUT);
+                inconclusiveReason =
+                        "Cannot measure recovery: even the baseline writers, which use no cache, did not recover within "
+                                + Formats.duration(WRITER_RECOVERY_TIMEOUT);
             }
         }
         if (databaseInjector.hasIsolatedFaultsLeft()) {
@@ -319,8 +320,9 @@ public final class DatabaseExecution implements AutoCloseable {
         serverDescription.add(1, databaseVersion);
         serverDescription.add("the database has a replica with 2 s of replication lag");
         if (hasOlderRelease) {
-            serverDescription.add("simulated rolling upgrade: " + settings.database().olderRelease()
-                    + " created the tables and runs in application process " + Pods.OLDER_RELEASE_POD);
+            serverDescription.add(
+                    "simulated rolling upgrade: " + settings.database().olderRelease()
+                            + " created the tables and runs in application process " + Pods.OLDER_RELEASE_POD);
         }
         return new DatabaseResult(
                 settings,

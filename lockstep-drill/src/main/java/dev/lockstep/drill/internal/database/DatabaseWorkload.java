@@ -68,8 +68,8 @@ final class DatabaseWorkload {
     static List<String> description() {
         return List.of(
                 ItemTable.ROW_COUNT + " rows per cache; half of all reads and writes go to " + HOT_ROWS + " hot rows",
-                PODS + " application processes (JVMs); in each, every cache has its own client, " + READERS + " readers and "
-                        + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
+                PODS + " application processes (JVMs); in each, every cache has its own client, " + READERS
+                        + " readers and " + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
                 "the same writers also run without a cache; writers retry failed transactions",
                 READS_PER_SECOND + " reads per second per reader; 1 in 20 fetches up to " + BULK_READ_ROWS
                         + " rows at once",
@@ -82,7 +82,8 @@ final class DatabaseWorkload {
                 "1 in 5 commits is delayed by up to 8 ms; 1 in 25 writers loses its connection before the commit,"
                         + " and 1 in 25"
                         + " crashes right after it",
-                "1 in 20 database queries after a cache miss is delayed by up to 30 ms, and 1 in " + LOADS_PER_SLOW_LOAD + " by 1.1 to 2 s",
+                "1 in 20 database queries after a cache miss is delayed by up to 30 ms, and 1 in " + LOADS_PER_SLOW_LOAD
+                        + " by 1.1 to 2 s",
                 DELETIONS_PER_SECOND + " keys per second are deleted by another client",
                 "the workload continues for " + STEADY_STATE_DURATION.toSeconds()
                         + " s after the last fault; the figures \"without faults\" cover that period");

@@ -11,9 +11,8 @@ final class OlderRelease extends URLClassLoader {
     OlderRelease(Path jar) {
         super(Reflection.jarUrls(jar), OlderRelease.class.getClassLoader());
         if (findResource("dev/lockstep/readthrough/CachedDatabase.class") == null) {
-            throw new IllegalArgumentException(
-                    "Invalid value for --older-release: " + jar
- + " is not the lockstep.jar of a version with database caching");
+            throw new IllegalArgumentException("Invalid value for --older-release: " + jar
+                    + " is not the lockstep.jar of a version with database caching");
         }
     }
 

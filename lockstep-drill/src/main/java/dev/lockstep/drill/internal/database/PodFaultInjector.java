@@ -46,7 +46,8 @@ final class PodFaultInjector implements AutoCloseable {
             }
         } else if (!pendingSteps.isEmpty() && prepareAndCheckDue(pendingSteps.element(), nowNanos)) {
             PodStep step = pendingSteps.remove();
-            listener.onFault(nowNanos, "application process " + step.pod() + ": " + DatabaseFaultTable.description(step.kind()));
+            listener.onFault(
+                    nowNanos, "application process " + step.pod() + ": " + DatabaseFaultTable.description(step.kind()));
             activeFault = new ActiveFault(
                     step, nowNanos, DatabaseFaultTable.of(step.kind()).action().inject(context, step.pod()));
         }

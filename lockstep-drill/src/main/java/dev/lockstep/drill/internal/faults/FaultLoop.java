@@ -167,8 +167,9 @@ public final class FaultLoop {
             // Time spent waiting for calls does not count toward the timeout, so it restarts the timer.
             blockedSinceNanos = blockedSinceNanos < 0 || awaitsCalls ? nowNanos : blockedSinceNanos;
             if (nowNanos > blockedSinceNanos + TIMEOUT_NANOS) {
-                abort("Cannot inject the fault " + step.fault().kind().id() + ", because the deployment was still unhealthy after "
- + Formats.timestamp(nowNanos - blockedSinceNanos) + ": " + poller.unhealthyReason());
+                abort("Cannot inject the fault " + step.fault().kind().id()
+                        + ", because the deployment was still unhealthy after "
+                        + Formats.timestamp(nowNanos - blockedSinceNanos) + ": " + poller.unhealthyReason());
             }
             return;
         }

@@ -45,8 +45,8 @@ final class FaultRun {
         if (run.pickServers()) {
             run.healAction = fault.definition().action().inject(run);
         } else {
-            run.backgroundTask =
-                    CompletableFuture.failedFuture(new IllegalStateException("No running server has the role that this fault targets"));
+            run.backgroundTask = CompletableFuture.failedFuture(
+                    new IllegalStateException("No running server has the role that this fault targets"));
         }
         return run;
     }

@@ -30,8 +30,8 @@ public record GuardScript(@Nullable Path serverBin, String password) {
                 .flatMap(folder -> Stream.of(folder.resolve("redis-cli"), folder.resolve("valkey-cli")))
                 .filter(Files::isExecutable)
                 .findFirst()
-                .orElseThrow(
-                        () -> new IllegalArgumentException("The fault guarded-empty-primary requires redis-cli or valkey-cli,"
+                .orElseThrow(() ->
+                        new IllegalArgumentException("The fault guarded-empty-primary requires redis-cli or valkey-cli,"
                                 + " but neither is on the PATH or next to --server-bin; install redis-tools"));
     }
 

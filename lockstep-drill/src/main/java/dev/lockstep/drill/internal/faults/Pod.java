@@ -108,8 +108,9 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
 
     private void onTerminated(Throwable cause) {
         terminated.complete(new PodMain.Reply(
-                null, "Application process " + number + " exited or sent an invalid reply (" + cause
- + "). See its output above"));
+                null,
+                "Application process " + number + " exited or sent an invalid reply (" + cause
+                        + "). See its output above"));
     }
 
     public int number() {
@@ -153,7 +154,8 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
         } catch (ExecutionException e) {
             throw e.getCause() instanceof IllegalStateException cause ? cause : new IllegalStateException(e);
         } catch (TimeoutException e) {
-            throw new IllegalStateException("An application process did not reply within " + Formats.duration(TASK_TIMEOUT), e);
+            throw new IllegalStateException(
+                    "An application process did not reply within " + Formats.duration(TASK_TIMEOUT), e);
         }
     }
 

@@ -31,8 +31,7 @@ class VerdictTableTest {
                 .isEqualTo(new VerdictTable.Row("verdict", List.of("VALID", "INVALID"), List.of(false, true)));
         assertThat(rows)
                 .extracting(VerdictTable.Row::title)
-                .contains(
-                        "read-your-writes violation", "applied twice", "lost INCR/RPUSH writes", "failed calls");
+                .contains("read-your-writes violation", "applied twice", "lost INCR/RPUSH writes", "failed calls");
         assertThat(rows).allSatisfy(row -> assertThat(row.cells()).hasSize(2));
     }
 

@@ -103,7 +103,8 @@ class KeywiseDrillTest {
     @Test
     void aValueMayGoBackOnlyInADrillWithAFailover() {
         assertThat(wrong(true, "101 101", "1 1")).isEmpty();
-        assertThat(wrong(false, "101 101", "", "1 1")).containsExactly("witness:1 in the target went back from version 101 to version 1");
+        assertThat(wrong(false, "101 101", "", "1 1"))
+                .containsExactly("witness:1 in the target went back from version 101 to version 1");
     }
 
     @Test

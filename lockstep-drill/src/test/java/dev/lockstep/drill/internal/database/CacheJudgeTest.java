@@ -187,8 +187,7 @@ class CacheJudgeTest {
         story.samples.add(CacheStory.sample(SECOND, 1_000, 100));
 
         assertThat(judged(story, 1, null).verdict().reasons())
-                .containsExactly(
-                        "Redis served only 10.0% of the reads, too few to check reliably for stale reads");
+                .containsExactly("Redis served only 10.0% of the reads, too few to check reliably for stale reads");
     }
 
     @Test

@@ -46,8 +46,8 @@ class StrayReplicasIT {
                 });
                 assertThat(redis.replicas(primaries.get(0))).contains(stray);
                 assertThat(reported)
-                        .containsExactly(
-                                stray.name() + " of shard 1: reattached to its own shard after replicating from another");
+                        .containsExactly(stray.name()
+                                + " of shard 1: reattached to its own shard after replicating from another");
             }
         }
     }

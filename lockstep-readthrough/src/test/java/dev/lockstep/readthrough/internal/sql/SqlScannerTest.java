@@ -126,8 +126,8 @@ class SqlScannerTest {
             both -> select (select 1) f(2) -> calls f()
             both -> select (1) f(x) -> calls f()
             both -> select * from s.* -> unsupported FROM clause
-            both -> select 1 from a; select 1 from b -> several statements
-            both -> {call p()} -> symbol {
+            both -> select 1 from a; select 1 from b -> several SQL commands
+            both -> {call p()} -> unsupported character {
             both -> select 1from a -> begins with a digit
             both -> select 1 /* /* */ from a */ from b -> comment
             both -> select 'x from a -> unclosed quote
@@ -138,12 +138,12 @@ class SqlScannerTest {
             postgresql -> select * from only a -> unsupported FROM clause
             postgresql -> select * from a where x < 'now' -> current time
             postgresql -> select user from a -> USER
-            postgresql -> select $$ from a $$ from b -> symbol $
+            postgresql -> select $$ from a $$ from b -> unsupported character $
             postgresql -> select e'\\' from a' from b -> backslash
             mysql -> select '\\' from a' from b -> backslash
             mysql -> select 1 /*! from a */ -> executable comment
             mysql -> select 1 /*M! from a */ -> executable comment
-            mysql -> select * from a where id = @id -> symbol @
+            mysql -> select * from a where id = @id -> unsupported character @
             mysql -> select "f"(1) -> quoted name
             """)
     void saysWhyAStatementMayDependOnMore(String dialect, String sql, String problem) {

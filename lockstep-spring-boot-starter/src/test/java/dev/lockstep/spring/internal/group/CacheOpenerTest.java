@@ -21,7 +21,7 @@ class CacheOpenerTest {
         });
 
         assertThatRuntimeException().isThrownBy(cache::get);
-        assertThat(cache.describeFollowStatus()).endsWith("its database was unavailable");
+        assertThat(cache.describeFollowStatus()).endsWith("the database was unavailable");
         assertThatRuntimeException().isThrownBy(cache::get);
         assertThat(cache.describeFollowStatus()).endsWith("cache calls fail: no publication");
     }

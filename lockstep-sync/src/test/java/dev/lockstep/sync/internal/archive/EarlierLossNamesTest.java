@@ -43,7 +43,10 @@ class EarlierLossNamesTest {
     @Test
     void aRestoreSaysWhichLaterMomentMayBeBetter() {
         assertThat(MadeBackup.choice(folder).named(NAME, 0).warnings().toString())
-                .contains("a later one may be better", "980 keys: --until 2026-01-05T10:00:02Z", NAME + "#2");
+                .contains(
+                        "a later one may be better",
+                        "980 keys; select it with --until 2026-01-05T10:00:02Z",
+                        NAME + "#2");
     }
 
     @Test

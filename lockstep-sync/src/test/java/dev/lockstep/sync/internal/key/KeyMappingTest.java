@@ -60,7 +60,7 @@ class KeyMappingTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            a=x a=y        | map the same prefix
+            a=x a=y        | have the same source prefix
             a=x b=x:       | could map two keys to the same name
             a=lockstep:ck: | metadata keys
             """)

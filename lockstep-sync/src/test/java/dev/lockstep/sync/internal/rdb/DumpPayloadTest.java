@@ -89,7 +89,7 @@ class DumpPayloadTest {
                 80,
                 new RdbBytes().length(1).string("f").string("v").eight(1L << 48).bytes());
         assertThatThrownBy(() -> lossless(late, new RdbFormat(12)))
-                .hasMessageContainingAll("expires at " + (1L << 48), "--exclude");
+                .hasMessageContainingAll("expires at Unix time " + (1L << 48), "--exclude");
     }
 
     private static byte[] marked(int version, int... marks) {

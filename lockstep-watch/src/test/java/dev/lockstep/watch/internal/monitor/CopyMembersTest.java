@@ -142,8 +142,8 @@ class CopyMembersTest {
         states = List.of(live(0, 0), live(2, 0), live(2, 0));
         isNotInStep("answers", "missing", "twice", "twice");
         assertThat(lasting().findings().get(0).seen())
-                .contains("member process 2/3 of sync job large is running more than once; one instance is"
-                        + " at " + urls.get(1));
+                .contains("member process 2/3 of sync job large is running more than once; one instance is" + " at "
+                        + urls.get(1));
         states = List.of(live(0, 0), live(2, 0), live(1, 0));
         assertThat(once().findings()).isEmpty();
     }
