@@ -30,6 +30,7 @@ class AddressArgumentsTest {
                 "status --watch [::1]:1",
                 "doctor a:1 shop=b:2",
                 "switchover a:1",
+                "switchover a:1,b:2#mymaster",
                 "proxy a:1",
                 "sync --from a:1 --to b:2",
                 "verify --from a:1 --to b:2",
@@ -55,6 +56,7 @@ class AddressArgumentsTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
             status -h db -p 6380                    | status redis://db:6380
+            status --host db --port 6380            | status redis://db:6380
             status -p 6380 -a s3cret -h db          | status redis://db:6380
             status -p 6380                          | status redis://127.0.0.1:6380
             status -p6380 -as3cret                  | status redis://127.0.0.1:6380

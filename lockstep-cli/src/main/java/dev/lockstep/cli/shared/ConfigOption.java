@@ -33,7 +33,7 @@ public final class ConfigOption {
     @Option(
             names = "--config",
             paramLabel = "FILE",
-            description = "Read options from this YAML file, such as 'listen: 9641'. Options on the command line"
+            description = "Read options from this YAML file, one 'name: value' per line. Options on the command line"
                     + " take precedence.",
             parameterConsumer = Expansion.class,
             order = 50)

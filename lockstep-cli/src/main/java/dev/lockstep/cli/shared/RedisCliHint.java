@@ -23,7 +23,7 @@ final class RedisCliHint {
     private static final Pattern URI = Pattern.compile("((?:redis|valkey)[a-z+-]*://)(?:(?:([\\w.-]*):)?([^/?#]*)@)?("
             + ADDRESS + "(?:," + ADDRESS + ")*(?:/\\d*)?(?:#[\\w.-]+)?)");
 
-    private static final Set<String> WITH_VALUE = Set.of("-p", "-a", "-u", "-n", "--user", "--pass");
+    private static final Set<String> WITH_VALUE = Set.of("-p", "-a", "-u", "-n", "--user", "--pass", "--port");
 
     /** The arguments of each command that takes a URI. */
     private static final Map<String, String> ARGUMENTS = Map.of(
@@ -62,13 +62,13 @@ final class RedisCliHint {
         CommandLine subcommand = subcommands.get(word);
         if (subcommand != null) {
             command = subcommand;
-        } else if (word.equals("-h") && isHost(following) && !subcommands.containsKey(following)) {
-            given.put(word, following);
+        } else if (word.matches("-h|--host") && isHost(following) && !subcommands.containsKey(following)) {
+            given.put("-h", following);
             return 2;
         } else if (option != null && option.arity().min() > 0) {
             return 2;
         } else if (WITH_VALUE.contains(word)) {
-            given.put(word.equals("--pass") ? "-a" : word, following);
+            given.put(Map.of("--pass", "-a", "--port", "-p").getOrDefault(word, word), following);
             return 2;
         } else if (word.matches("(?s)-p\\d+|-a.+") && !options.containsKey("-" + word)) {
             given.put(word.substring(0, 2), word.substring(2));

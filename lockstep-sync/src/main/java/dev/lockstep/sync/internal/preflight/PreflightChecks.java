@@ -308,8 +308,8 @@ final class PreflightChecks {
             refusals.add("a stream with entries released by XNACK");
         }
         if (refusals.isEmpty()) {
-            ok("All data types of the source (RDB version " + source.version()
-                    + ") can be copied to the target (RDB version " + target.version() + ")");
+            ok("The target supports all data types of the source: it has RDB version " + target.version()
+                    + ", and the source " + source.version());
         } else {
             warn(
                     "Some data types cannot be converted from RDB version " + source.version() + " to "
