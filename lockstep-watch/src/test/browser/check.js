@@ -268,9 +268,9 @@ async function membersAreOneCopy() {
     await look(page, shots, 'members');
     states[1] = null;
     await shows(page, '#copies .figures', /incomplete.*member 1\/3.*Lagunknown/);
-    await shows(page, '[data-code=copy-unreachable]', 'ember 1/3 of sync job large is unreachable');
+    await shows(page, '[data-code=copy-unreachable]', 'ember process 1/3 of sync job large is unreachable');
     states[1] = states[0];
-    await shows(page, '[data-code=copy-members]', /ember 0\/3 of sync job large is running more than once[^]*ember 1\/3 of sync job large is missing/);
+    await shows(page, '[data-code=copy-members]', /ember process 0\/3 of sync job large is running more than once[^]*ember process 1\/3 of sync job large is missing/);
     await shows(page, '.members [data-status=missing]', '1/3');
     await look(page, shots, 'member-twice');
     await page.close();

@@ -284,7 +284,7 @@ class EndpointIT {
         Map<String, Runnable> mistakes = Map.of(
                 "at least one server", LocalEndpoint::to,
                 "Invalid command", () -> plain().refuse("CLIENT KILL ID"),
-                "one line", () -> plain().info("role", "a\r\nb"));
+                "single-line", () -> plain().info("role", "a\r\nb"));
         mistakes.forEach((words, mistake) -> assertThatThrownBy(mistake::run)
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining(words));

@@ -157,7 +157,7 @@ class ConnectProblemsIT {
     @Test
     void tls_to_a_plain_port() {
         TopologyException node = failure("rediss://:" + DATA + "@" + at(data) + "?timeout=2s&connectTimeout=300ms");
-        assertThat(node).hasMessageContaining("if that port does not use TLS, use redis");
+        assertThat(node).hasMessageContaining("if that port does not use TLS, use a scheme without TLS");
 
         TopologyException group =
                 failure("rediss-sentinel://" + at(sentinel) + "?timeout=2s&connectTimeout=300ms#mymaster");

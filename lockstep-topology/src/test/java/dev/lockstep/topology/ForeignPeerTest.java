@@ -43,7 +43,7 @@ class ForeignPeerTest {
         TopologyException failure = failure("redis://", TLS_ALERT);
 
         assertThat(failure.kind()).isEqualTo(Kind.TLS);
-        assertThat(failure).hasMessageContaining("if the server requires TLS, use rediss");
+        assertThat(failure).hasMessageContaining("if the server requires TLS, use a TLS scheme such as rediss");
     }
 
     @Test
@@ -58,7 +58,7 @@ class ForeignPeerTest {
     void a_server_spoken_to_in_tls_that_has_none() throws IOException {
         assertThat(failure("rediss://", "-ERR unknown command\r\n"))
                 .hasMessageContaining("TLS")
-                .hasMessageContaining("use redis…://");
+                .hasMessageContaining("such as redis://");
     }
 
     @ParameterizedTest

@@ -95,7 +95,7 @@ class TlsIT {
     void plain_text_to_the_tls_port_names_the_other_scheme() throws IOException {
         TopologyException failure = failure("redis://127.0.0.1:" + port + "?timeout=2s&connectTimeout=300ms");
 
-        assertThat(failure).hasMessageContaining("if the server requires TLS, use rediss");
+        assertThat(failure).hasMessageContaining("if the server requires TLS, use a TLS scheme such as rediss");
     }
 
     @Test

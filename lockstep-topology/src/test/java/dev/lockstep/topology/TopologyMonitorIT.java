@@ -117,7 +117,7 @@ class TopologyMonitorIT {
             }
             assertThatThrownBy(watcher::awaitPrimary)
                     .isInstanceOf(TopologyException.class)
-                    .hasMessageContaining("Closed");
+                    .hasMessageContaining("was closed");
         }
     }
 }

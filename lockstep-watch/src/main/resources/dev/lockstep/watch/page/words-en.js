@@ -30,7 +30,7 @@ export default {
     'health.note': 'Note',
     'health.warn': 'Warning',
     'health.error': 'Error',
-    'health.waiting': 'Checking…',
+    'health.waiting': 'Checking',
     'health.partial': 'Partially checked',
     'health.accepted': 'Has accepted findings',
     'health.copying': 'Not in sync yet',

@@ -30,7 +30,7 @@ export default {
     'health.note': '提示',
     'health.warn': '警告',
     'health.error': '错误',
-    'health.waiting': '询问中…',
+    'health.waiting': '检查中',
     'health.partial': '部分已检查',
     'health.accepted': '有已接受的问题',
     'health.copying': '尚未追上',

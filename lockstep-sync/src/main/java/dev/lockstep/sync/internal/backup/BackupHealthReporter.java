@@ -42,8 +42,8 @@ final class BackupHealthReporter {
             events.accept("The backup is sound: "
                     + (hasBeenHealthy
                             ? "restore points are being recorded again, as of "
-                            : "the first new restore" + " point is ")
-                    + latestRestorable + (hasBeenHealthy ? "" : ". Recording continues until this command exits"));
+                            : "it can already be restored up to ")
+                    + latestRestorable + (hasBeenHealthy ? "" : ". Later restore points are added until this command exits"));
             hasBeenHealthy = true;
         } else if (!isHealthy && stalledAt != null && !stalledAt.equals(latestRestorable)) {
             warnings.accept("The backup lags behind the source by more than " + MomentLimits.MAX_WRITE_DELAY.toSeconds()

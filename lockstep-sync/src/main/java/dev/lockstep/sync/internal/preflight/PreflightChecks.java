@@ -308,8 +308,7 @@ final class PreflightChecks {
             refusals.add("a stream with entries released by XNACK");
         }
         if (refusals.isEmpty()) {
-            ok("The target supports all data types of the source: it has RDB version " + target.version()
-                    + ", and the source " + source.version());
+            ok("The target supports all data types of the source: RDB version " + source.version() + " on the source, " + target.version() + " on the target");
         } else {
             warn(
                     "Some data types cannot be converted from RDB version " + source.version() + " to "
