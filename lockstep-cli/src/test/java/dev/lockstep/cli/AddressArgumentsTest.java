@@ -28,7 +28,7 @@ class AddressArgumentsTest {
             strings = {
                 "status a:1",
                 "status --watch [::1]:1",
-                "doctor a:1 shop=b:2",
+                "doctor a:1 shop=b:2 c:3#mymaster blog=d:4#mymaster",
                 "switchover a:1",
                 "switchover a:1,b:2#mymaster",
                 "proxy a:1",

@@ -1,5 +1,7 @@
 package dev.lockstep.cli.operate;
 
+import dev.lockstep.cli.shared.DeploymentConverter;
+import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -13,22 +15,24 @@ record NamedArgument(@Nullable String name, String value) {
     /** A name has no '/', so users write a folder with '=' in its path as ./a=b. */
     private static final Pattern FOLDER = Pattern.compile("(?s)([^=/]*)=(.+)");
 
-    /** HOST:PORT with an optional name. */
-    private static final Pattern ADDRESS = Pattern.compile("(?:([^=/?]*)=)?([^=/?@]+:\\d+)");
+    /** HOST:PORT or HOST:PORT#GROUP, with an optional name. */
+    private static final Pattern ADDRESS = Pattern.compile("(?:([^=/?]*)=)?([^=/?@]+:\\d+(?:#[^/@]+)?)");
 
     /** A deployment. */
     static NamedArgument uri(String text) {
-        return withDefaultScheme(text, "redis://");
+        return withDefaultScheme(text, DeploymentConverter::withScheme);
     }
 
     /** An HTTP server. */
     static NamedArgument url(String text) {
-        return withDefaultScheme(text, "http://");
+        return withDefaultScheme(text, address -> "http://" + address);
     }
 
-    private static NamedArgument withDefaultScheme(String text, String scheme) {
+    private static NamedArgument withDefaultScheme(String text, UnaryOperator<String> addScheme) {
         Matcher address = ADDRESS.matcher(text.strip());
-        return address.matches() ? new NamedArgument(address.group(1), scheme + address.group(2)) : of(text, URI);
+        return address.matches()
+                ? new NamedArgument(address.group(1), addScheme.apply(address.group(2)))
+                : of(text, URI);
     }
 
     static NamedArgument folder(String text) {
