@@ -165,7 +165,9 @@ final class StatusText {
                     formatNumber(sentinel.configEpoch(), ""),
                     String.valueOf(sentinel.replicas()),
                     String.valueOf(sentinel.otherSentinels()),
-                    Table.styled(sentinel.flags(), isFlagged ? DEFAULT.foreground(YELLOW) : DEFAULT));
+                    Table.styled(
+                            sentinel.flags().replaceFirst("\\bmaster,|,master\\b", ""),
+                            isFlagged ? DEFAULT.foreground(YELLOW) : DEFAULT));
         }
         return table;
     }

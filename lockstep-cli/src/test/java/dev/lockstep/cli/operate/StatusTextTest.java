@@ -181,7 +181,7 @@ class StatusTextTest {
                 replica  10.0.0.5:6379  ?                   -        -        -
 
                 SENTINEL        STATE  PRIMARY        EPOCH  REPLICAS  PEERS  FLAGS
-                10.0.0.9:26379  up     10.0.0.1:6379      4         3      2  master,s_down
+                10.0.0.9:26379  up     10.0.0.1:6379      4         3      2  s_down
                 """.split("\n"));
     }
 
