@@ -39,7 +39,8 @@ final class BackupProcess implements AutoCloseable {
                 .filter(now::isBefore)
                 .isEmpty()) {
             if (!process.isAlive() || Instant.now().isAfter(now.plus(TIMEOUT))) {
-                throw new IllegalStateException("The backup did not produce a new restore point");
+                throw new IllegalStateException(
+                        "The backup process exited or timed out before it created a new restore point");
             }
             Thread.sleep(100);
         }

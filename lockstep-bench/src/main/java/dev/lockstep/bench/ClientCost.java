@@ -110,7 +110,7 @@ public final class ClientCost {
             }
             for (Process process : processes) {
                 if (process.getInputStream().read() < 0) {
-                    throw new IllegalStateException("A client could not connect");
+                    throw new IllegalStateException("An idle client process exited before it connected to Redis");
                 }
             }
             TimeUnit.SECONDS.sleep(idleSeconds);

@@ -25,12 +25,13 @@ public final class CopyScale {
     private static final List<Options.Spec> OPTIONS = List.of(
             new Options.Spec(
                     "--part",
-                    "part to run: 1 cost per write, 2 shards, 3 threads, 4 keys, 5 stalled target; 0 for all",
+                    "benchmark to run: 1 = cost per write, 2 = shards, 3 = threads, 4 = keys, 5 = stalled target,"
+                            + " 0 = all",
                     0,
                     0),
             new Options.Spec("--rounds", "measured rounds", 3, 1),
             new Options.Spec("--warmups", "warm-up rounds, not measured", 0, 0),
-            new Options.Spec("--percent", "percentage of the default numbers of shards, writes and keys", 100, 1),
+            new Options.Spec("--percent", "scales the numbers of shards, writes and keys, in percent", 100, 1),
             new Options.Spec("--heap", "heap size of the sync process, in MB", 256, 32));
 
     private static final int KEYS = 100_000;

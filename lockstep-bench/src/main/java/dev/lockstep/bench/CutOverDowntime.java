@@ -29,11 +29,15 @@ import java.util.concurrent.CompletableFuture;
 public final class CutOverDowntime {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "runs of lockstep cut-over per key count", 3, 1),
+            new Options.Spec("--rounds", "runs of lockstep cut-over per data set size", 3, 1),
             new Options.Spec(
-                    "--restarts", "cut-overs by restarting with --writes-stopped, at the smallest key count", 1, 0),
+                    "--restarts",
+                    "cut-overs done by restarting sync with --writes-stopped, on the smallest data set",
+                    1,
+                    0),
             new Options.Spec("--keys", "smallest key count", 300_000, 1),
-            new Options.Spec("--sizes", "number of key counts, each ten times the previous one", 2, 1),
+            new Options.Spec(
+                    "--sizes", "number of data set sizes, each with ten times as many keys as the previous one", 2, 1),
             new Options.Spec("--distance", "round-trip time to the source and the target, in milliseconds", 30, 0),
             new Options.Spec("--rate", "writes per second", 2_000, 1));
 

@@ -27,10 +27,11 @@ import java.util.concurrent.atomic.AtomicBoolean;
 public final class CutOverPause {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "default cut-overs per key count", 15, 1),
+            new Options.Spec("--rounds", "cut-overs without --compare-paused per data set size", 15, 1),
             new Options.Spec("--every", "also run a cut-over with --compare-paused every N rounds", 5, 1),
             new Options.Spec("--keys", "smallest key count", 6_000, 1),
-            new Options.Spec("--sizes", "number of key counts, each ten times the previous one", 3, 1),
+            new Options.Spec(
+                    "--sizes", "number of data set sizes, each with ten times as many keys as the previous one", 3, 1),
             new Options.Spec("--shards", "number of target shards; 0 for a single server", 0, 0),
             new Options.Spec("--rate", "writes per second", 2_000, 1));
 

@@ -103,7 +103,7 @@ public final class KeyTools {
         CopyMethod.Cost cost = method.copy(source, target);
         List<ServerCounters> after = List.of(ServerCounters.of(source), ServerCounters.of(target));
         if ((Long) Objects.requireNonNull(target.command("DBSIZE")) < keys) {
-            throw new IllegalStateException("Keys are missing from the target after " + method.name());
+            throw new IllegalStateException("Keys are missing from the target after copying with " + method.name());
         }
         double cpuSeconds = 0;
         double commands = 0;

@@ -96,7 +96,8 @@ public final class NearCacheHits {
         long before;
         do {
             if (System.nanoTime() - deadlineNanos > 0) {
-                throw new IllegalStateException("The near cache did not fill: " + near.stats());
+                throw new IllegalStateException(
+                        "Timed out waiting for the near cache to hold all keys: " + near.stats());
             }
             before = near.stats().misses();
             near.getAll(Arrays.asList(keys));

@@ -40,7 +40,8 @@ record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements Cop
         try (InputStream output = shell.getInputStream()) {
             String options = new String(output.readAllBytes(), StandardCharsets.UTF_8).trim();
             if (options.isEmpty()) {
-                throw new IllegalStateException(launcher + " does not define the JVM options for_data");
+                throw new IllegalStateException(
+                        launcher + " does not set the variable 'for_data' (the JVM options for sync)");
             }
             return List.of(options.split(" "));
         }

@@ -21,8 +21,8 @@ import java.util.Locale;
 public final class PromotionTime {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "promotions per key count", 5, 1),
-            new Options.Spec("--keys", "the larger key count", 1_000_000, 1),
+            new Options.Spec("--rounds", "promotions per data set size", 5, 1),
+            new Options.Spec("--keys", "number of keys in the large data set; the small one has 1,000", 1_000_000, 1),
             new Options.Spec("--shards", "number of target shards; 0 for Sentinel", 3, 0));
 
     private static final int FEW_KEYS = 1_000;

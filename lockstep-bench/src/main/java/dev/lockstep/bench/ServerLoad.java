@@ -22,7 +22,8 @@ import java.util.Map;
 public final class ServerLoad {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--clients", "number of clients to compare with 1 and 0 clients", 100, 2),
+            new Options.Spec(
+                    "--clients", "number of clients; the load is also measured with 1 client and with none", 100, 2),
             new Options.Spec("--millis", "duration of the measurement, in milliseconds", 5_000, 1),
             new Options.Spec("--shards", "number of cluster shards; 0 for Sentinel", 0, 0));
 

@@ -124,7 +124,8 @@ public final class SpringOperations {
                 out.println();
                 if (!stillCompiling.isEmpty()) {
                     out.println("The warm-up reached its limit of " + options.number("--jit")
-                            + " s before the JIT compiler was idle: " + String.join("; ", stillCompiling) + ".\n");
+                            + " s while the JIT compiler was still busy. Affected rows: "
+                            + String.join("; ", stillCompiling) + ".\n");
                 }
             }
         }

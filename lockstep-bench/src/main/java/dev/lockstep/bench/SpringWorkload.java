@@ -119,14 +119,14 @@ record SpringWorkload(String name, Function<SpringContender, Operation> setUp) {
 
     static SpringWorkload sessionRequest() {
         return new SpringWorkload(
-                "A request with Spring Session and a token",
+                "A request with Spring Session and a read-your-writes token",
                 application -> () -> application.request("/session", "ok"));
     }
 
     /** Reads a key that exists. Lockstep would also ask the primary for a key that a replica lacks. */
     static SpringWorkload readRequest() {
         String page = "cart: " + SpringContender.VALUE;
-        return new SpringWorkload("A request with one `GET` and a token", application -> {
+        return new SpringWorkload("A request with one `GET` and a read-your-writes token", application -> {
             application.redis.opsForValue().set(SpringContender.CART_KEY, SpringContender.VALUE);
             return () -> application.request("/read", page);
         });

@@ -24,7 +24,7 @@ public final class SyncLag {
             new Options.Spec("--rounds", "measured rounds per rate", 5, 1),
             new Options.Spec("--millis", "duration of each round, in milliseconds", 10_000, 1),
             new Options.Spec("--warmups", "warm-up rounds at the first rate, not measured", 1, 0),
-            new Options.Spec("--rate", "writes per second; 0 for 10,000 to 100,000", 0, 0),
+            new Options.Spec("--rate", "writes per second; 0 runs five rates from 10,000 to 100,000", 0, 0),
             new Options.Spec("--heap", "heap size of the sync process, in MB", 256, 32));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
@@ -138,7 +138,8 @@ public final class SyncLag {
                 }
             }
             if (System.nanoTime() - writesEndedAtNanos > TIMEOUT_NANOS) {
-                throw new IllegalStateException("The last writes did not reach the target: " + source);
+                throw new IllegalStateException(
+                        "Timed out waiting for the target to receive the last writes from " + source);
             }
         }
         double seconds = (System.nanoTime() - startNanos) / 1e9;

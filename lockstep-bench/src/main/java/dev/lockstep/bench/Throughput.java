@@ -23,7 +23,8 @@ public final class Throughput {
             new Options.Spec("--shape", "run only this workload, starting at 1; 0 for all", 0, 0),
             new Options.Spec("--distance", "round-trip time to the servers, in milliseconds", 0, 0),
             new Options.Spec("--shards", "number of cluster shards; 0 for no cluster", 0, 0),
-            new Options.Spec("--replicas", "replicas per primary; 0 without shards runs a standalone server", 2, 0));
+            new Options.Spec(
+                    "--replicas", "replicas per primary; --replicas 0 with --shards 0 runs a standalone server", 2, 0));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("ops/s", 0, true),

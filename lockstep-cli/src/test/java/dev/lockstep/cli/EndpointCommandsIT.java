@@ -91,7 +91,7 @@ class EndpointCommandsIT {
 
             Run switchover = Run.of("switchover", endpoint.uri());
             assertThat(switchover.code()).isEqualTo(1);
-            assertThat(switchover.err()).contains("start the failover there", "Nothing was changed");
+            assertThat(switchover.err()).contains("use its own failover feature", "Nothing was changed");
         }
     }
 
@@ -195,7 +195,7 @@ class EndpointCommandsIT {
             assertThat(List.of(Run.of("doctor", proxy.uri()), Run.of("status", "--fail-on", "error", proxy.uri())))
                     .allSatisfy(run -> {
                         assertThat(run.code()).isEqualTo(3);
-                        assertThat(run.out()).contains("cannot reach a primary for 16 of 16 test keys");
+                        assertThat(run.out()).contains("cannot reach a primary for 16 of 16 test reads");
                     });
             assertThat(Run.of("status", proxy.uri()).code()).isEqualTo(4);
         }

@@ -104,7 +104,7 @@ final class EventPublisher implements Events {
             counters.rollbacks.increment();
             Rollback rollback = new Rollback(shard, session, seen, replicationId);
             log.debug(
-                    "Shard {}: possible rollback. The new replication history {} may not contain {}, which {} had"
+                    "Shard {}: possible rollback. The new primary (replication ID {}) may not have {}, which {} had"
                             + " already seen",
                     shard,
                     replicationId,

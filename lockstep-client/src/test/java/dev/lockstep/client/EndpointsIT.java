@@ -135,7 +135,7 @@ class EndpointsIT {
 
         assertThatThrownBy(calls::dbsize)
                 .isInstanceOf(RefusedException.class)
-                .hasMessageContaining("unsupported commands");
+                .hasMessageContaining("a proxy that does not support this command");
         assertThat(calls.set("key", "1")).isEqualTo("OK");
     }
 

@@ -109,7 +109,7 @@ class FenceIT {
 
             assertThatThrownBy(() -> unanswered.get(15, TimeUnit.SECONDS))
                     .hasCauseInstanceOf(OutcomeUnknownException.class)
-                    .hasMessageContaining("CLIENT KILL of that connection, which the server does not allow");
+                    .hasMessageContaining("the server does not allow CLIENT KILL of the old connection");
             deliver(held);
         }
     }

@@ -252,7 +252,7 @@ class RulesTest {
                 .replica(info("redis_version", "7.0.9"), settings());
         assertThat(given.findings()).containsExactly("WARN known-bug");
         assertThat(given.found().get(0).seen())
-                .isEqualTo("Redis 7.0.9 has known bugs, and runs on 10.0.0.1:6379, 10.0.0.2:6379");
+                .isEqualTo("Redis 7.0.9 (running on 10.0.0.1:6379, 10.0.0.2:6379) has known bugs");
         assertThat(given.found().get(0).cure()).startsWith("Upgrade to Redis 7.0.10 or later");
     }
 

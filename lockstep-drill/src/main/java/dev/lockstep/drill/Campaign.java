@@ -155,7 +155,7 @@ public final class Campaign {
                 Files.writeString(folder.resolve("summary.txt"), summary(entries));
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("Cannot read or write the directory " + folder, e);
+            throw new UncheckedIOException("Cannot read or write the directory " + folder + ": " + e, e);
         }
         return entries;
     }

@@ -24,9 +24,9 @@ public final class CopyReport {
             "VALID: sync reached the live phase, the cut-over succeeded, and every check found the target"
                     + " identical to the source. INVALID: one of these failed, or sync exited with an error; see"
                     + " the evidence below. UNKNOWN: a fault could not be injected, or a check was inconclusive."
-                    + " The checks are independent: lockstep verify, a separate type-aware comparison, and a"
-                    + " comparison with the writer's record of acknowledged writes (only if the source cannot have"
-                    + " lost any).";
+                    + " The target is checked in three independent ways: by lockstep verify, by a type-aware"
+                    + " comparison with the source, and against the list of acknowledged writes (skipped if a fault"
+                    + " may have made the source lose writes).";
 
     private static final String REPRODUCIBILITY_NOTE =
             "The seed determines the network latencies, the fault schedule and every write. Server and process"

@@ -202,7 +202,7 @@ public record CopyResult(
             case INVALID ->
                 "Sync from " + route + " failed its checks after " + summary + ". First failure: " + firstReason()
                         + ".";
-            case UNKNOWN -> "The drill of a sync from " + route + " is inconclusive: " + firstReason() + ".";
+            case UNKNOWN -> "The sync drill (" + route + ") is inconclusive: " + firstReason() + ".";
         };
     }
 

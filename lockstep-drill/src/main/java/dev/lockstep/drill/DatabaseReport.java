@@ -23,10 +23,11 @@ public final class DatabaseReport {
             "VALID: the cache met its consistency guarantee, with enough evidence to confirm it. INVALID: the"
                     + " guarantee was violated, or writers never recovered; see the evidence below. UNKNOWN: no"
                     + " violation was found, but there is too little evidence, or the cache may have avoided"
-                    + " violations by rejecting calls. \"never older\" guarantees that a read sees every commit"
-                    + " that completed before the read started. \"soon equal\" guarantees this once the writer has"
-                    + " invalidated the cache, except between a failover that lost the invalidation and each process's"
-                    + " first reply from the new primary, or if the writer crashes before invalidating. The"
+                    + " violations by rejecting calls. In \"never older\" mode, a read sees every commit that"
+                    + " completed before the read started. In \"soon equal\" mode, a read sees a commit once the"
+                    + " writer has invalidated the cache, with two exceptions: the writer crashes before"
+                    + " invalidating, or a failover loses the invalidation. After such a failover, a process may read"
+                    + " stale values until it receives its first reply from the new primary. The"
                     + " baseline caches make no guarantees; for comparison, they are checked against \"never older\".";
 
     private static final String REPRODUCIBILITY_NOTE =

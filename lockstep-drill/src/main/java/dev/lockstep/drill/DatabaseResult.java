@@ -185,9 +185,10 @@ public record DatabaseResult(
         }
         table.addStatistic(
                 "extra writer recovery time vs. no cache",
-                "Worst case over all database faults; overlapping faults count only if recovery was slow. Expected"
-                        + " to be under 2 s on an idle machine; does not affect the verdict. Writers have recovered"
-                        + " once each has completed two transactions and none stalls afterwards.",
+                "How much longer writers took to recover from a database fault with this cache than without a cache,"
+                        + " in the worst case. Expected to be under 2 s on an idle machine; does not affect the"
+                        + " verdict. Recovery ends when every writer has completed two transactions and no longer"
+                        + " stalls. Overlapping faults are included only if recovery was slow.",
                 this::formatMaxRecoveryDelay);
         table.addCount(
                 "  transactions still failing after 2 s",
@@ -208,12 +209,13 @@ public record DatabaseResult(
         table.addCount("  from a near cache", cache -> cache.figures().nearHits());
         table.addCount(
                 "  from a database replica",
-                "The caller's cache miss was loaded from a database replica. These reads are checked like all others.",
+                "After a cache miss, the value was read from a database replica. These reads are checked like all"
+                        + " others.",
                 cache -> cache.figures().fromReplica());
         table.addCount(
                 "    stale, but exempt",
-                "Not counted as stale reads: an older Lockstep version returned the value, or a \"soon equal\""
-                        + " cache did while its process could reach only the replica.",
+                "Stale values that do not count as violations. They were read either by an older Lockstep version, or"
+                        + " by a \"soon equal\" cache whose process could reach only the database replica.",
                 cache -> cache.figures().excused());
         table.addCount(
                 "values refreshed before expiry", cache -> cache.figures().refreshes());
@@ -277,11 +279,11 @@ public record DatabaseResult(
     private static String describeOutage(DatabaseOutage outage) {
         StringBuilder text = new StringBuilder(DatabaseFaultTable.description(outage.kind()) + " at "
                 + Formats.timestamp(outage.fromNanos())
-                + (outage.isAlone() ? "" : ", overlapping another fault") + ". Writer recovery time: no cache "
-                + formatRecoveryTime(outage, outage.withoutCacheNanos()));
+                + (outage.isAlone() ? "" : ", overlapping another fault") + ". Writer recovery time: "
+                + formatRecoveryTime(outage, outage.withoutCacheNanos()) + " without a cache");
         outage.backNanos()
                 .forEach((cache, recoveredNanos) ->
-                        text.append(", " + cache + " " + formatRecoveryTime(outage, recoveredNanos)));
+                        text.append(", " + formatRecoveryTime(outage, recoveredNanos) + " with \"" + cache + "\""));
         return text.toString();
     }
 

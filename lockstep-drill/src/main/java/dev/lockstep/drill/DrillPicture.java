@@ -146,7 +146,7 @@ public final class DrillPicture {
                 MARGIN, verdict, Headline.of(result).substring(verdict.length()));
         svg.add(
                 "<text class=\"wide\" x=\"%.0f\" y=\"59\">%s</text>",
-                MARGIN, "Clients run concurrently on the same servers. A stale read misses the client's own write.");
+                MARGIN, "All clients share the same servers. A read is stale if it misses the client's own write.");
     }
 
     /** Draws a line from below the fault's name through the rows of every client. */

@@ -51,7 +51,7 @@ record Certificates(Path caFile, Path certFile, Path keyFile, SSLSocketFactory s
                             server.getPrivate().getEncoded()),
                     socketFactoryTrusting(ca));
         } catch (GeneralSecurityException | IOException e) {
-            throw new LocalRedisException("Cannot create certificates in " + folder, e);
+            throw new LocalRedisException("Cannot create certificates in " + folder + ": " + e, e);
         }
     }
 

@@ -72,7 +72,7 @@ public final class LocalDeployment implements AutoCloseable {
                         + " is not empty. Use a new or empty one: data of an earlier run is never reused.");
             }
         } catch (IOException e) {
-            throw new LocalRedisException("Cannot use " + folder + " as the deployment directory", e);
+            throw new LocalRedisException("Cannot use " + folder + " as the deployment directory: " + e, e);
         }
     }
 
@@ -344,7 +344,7 @@ public final class LocalDeployment implements AutoCloseable {
             for (LocalServer replica : replicas(primary)) {
                 if (!deadline.await(() -> offset(replica, "slave_repl_offset") >= flushOffset)) {
                     throw new LocalRedisException("Timed out after " + deadline + " waiting for " + replica
-                            + " to apply the flush of " + primary);
+                            + " to replicate FLUSHALL from " + primary);
                 }
             }
         }

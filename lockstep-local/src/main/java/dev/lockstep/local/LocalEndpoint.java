@@ -51,7 +51,7 @@ public final class LocalEndpoint implements AutoCloseable {
             this.proxy = new NodeProxy("endpoint-" + lease.port(), lease.port(), this::accept);
         } catch (IOException e) {
             lease.close();
-            throw new LocalRedisException("Cannot create an endpoint for " + servers, e);
+            throw new LocalRedisException("Cannot create an endpoint for " + servers + ": " + e.getMessage(), e);
         }
     }
 
@@ -110,7 +110,7 @@ public final class LocalEndpoint implements AutoCloseable {
         }
         if (rules.parsesCommands() && chosen.stream().anyMatch(LocalEndpoint::hasTls)) {
             throw new IllegalArgumentException("This endpoint parses commands, so it cannot forward TLS to " + chosen
-                    + ". Start the servers without TLS, or use a plain endpoint.");
+                    + ". Start the servers without TLS, or use LocalEndpoint.to(…), which forwards traffic unchanged.");
         }
         return List.copyOf(chosen);
     }

@@ -313,7 +313,8 @@ public final class LocalRedis {
      */
     public LocalRedis config(String name, String value) {
         if (!name.matches("[a-z0-9-]+") || value.isBlank() || value.chars().anyMatch(c -> c < ' ')) {
-            throw new IllegalArgumentException("Expected one line of redis.conf, got '" + name + " " + value + "'");
+            throw new IllegalArgumentException("Invalid redis.conf directive '" + name + " " + value + "': expected a"
+                    + " lowercase name and a non-empty, single-line value");
         }
         if (RESERVED_DIRECTIVES.contains(name)) {
             throw new IllegalArgumentException("'" + name + "' is managed by the deployment and cannot be overridden."
@@ -455,7 +456,8 @@ public final class LocalRedis {
         if (!token.matches("[!-~&&[^\"'\\\\]]{1,512}")) {
             throw new IllegalArgumentException(
                     "The " + settingName + " must be 1 to 512 printable ASCII characters without spaces,"
-                            + " quotes or backslashes, because redis-server cannot store others in its configuration file");
+                            + " quotes or backslashes, because redis-server cannot store other characters in its"
+                            + " configuration file");
         }
         return token;
     }

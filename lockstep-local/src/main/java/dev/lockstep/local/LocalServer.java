@@ -248,13 +248,13 @@ public final class LocalServer {
             Path latest = all.filter(path ->
                             path.toString().endsWith(".aof") && !path.toString().endsWith(".base.aof"))
                     .max(Comparator.comparing(path -> path.toFile().lastModified()))
-                    .orElseThrow(() ->
-                            new LocalRedisException(this + " has no AOF: appendonly is off, or it was not started"));
+                    .orElseThrow(() -> new LocalRedisException(
+                            this + " has no AOF: appendonly is off, or the server was never" + " started"));
             try (FileChannel aof = FileChannel.open(latest, StandardOpenOption.WRITE)) {
                 aof.truncate(Math.max(0, aof.size() - bytes));
             }
         } catch (IOException e) {
-            throw new LocalRedisException("Cannot truncate the AOF in " + spec.folder(), e);
+            throw new LocalRedisException("Cannot truncate the AOF in " + spec.folder() + ": " + e, e);
         }
         launch(Deadline.after(LocalRedis.DEFAULT_START_TIMEOUT), List.of());
     }

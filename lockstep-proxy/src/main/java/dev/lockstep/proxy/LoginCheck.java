@@ -105,9 +105,8 @@ final class LoginCheck {
                     ProxyRisk.LOGIN,
                     (ofSentinels ? "Sentinel " : "Server ") + server + " rejects the proxy's credentials ("
                             + reply.substring(1)
-                            + "), so the proxy may be unable to follow the next failover. Correct the proxy's"
-                            + " password, or"
-                            + " the user on that server");
+                            + "), so the proxy may be unable to follow the next failover. Check the proxy's username"
+                            + " and password, and the ACL on that server");
         }
         if (ErrorReplies.isMaxClients(reply)) {
             warnings.put(ProxyRisk.CONNECT, takesNoConnections(server, reply.substring(1)));

@@ -178,8 +178,8 @@ public final class Proxy implements AutoCloseable {
         Node primary = watcher.current().shards().get(0).primary();
         if (primary != null && primary.runId() == null) {
             throw new ProxyException(primary.address()
-                    + " reports no run ID, so the proxy cannot verify it. Specify the addresses of the"
-                    + " servers themselves, and a user that is allowed to run INFO");
+                    + " does not report a run_id, so the proxy cannot verify its identity. Connect directly to the"
+                    + " Redis servers, as a user that is allowed to run INFO");
         }
     }
 

@@ -56,7 +56,8 @@ public final class ProxySettings {
 
     static String clusterRefusal(Deployment deployment) {
         return deployment
-                + " is a Redis Cluster, which has no single primary. Use your client's cluster mode, such as RedisCluster in redis-py, or Envoy's Redis proxy";
+                + " is a Redis Cluster, which has no single primary. Instead of this proxy, use a cluster-aware client"
+                + " (such as RedisCluster in redis-py) or Envoy's Redis proxy";
     }
 
     /** Where clients connect; default 127.0.0.1:6379. Port 0 takes a free port. */

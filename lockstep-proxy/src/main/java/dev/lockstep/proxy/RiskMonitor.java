@@ -9,7 +9,6 @@ import java.nio.file.Path;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -151,9 +150,7 @@ final class RiskMonitor {
         if (warning == null) {
             ticksSeen.remove(risk);
             if (reported.remove(risk) != null) {
-                LOG.info(
-                        "The problem reported earlier ({}) is resolved",
-                        risk.name().toLowerCase(Locale.ROOT));
+                LOG.info("The problem reported earlier ({}) is resolved", describe(risk));
             }
         } else if (ticksSeen.merge(risk, 1, Integer::sum) >= TICKS_UNTIL_REPORTED
                 && !warning.equals(reported.put(risk, warning))) {
@@ -163,5 +160,16 @@ final class RiskMonitor {
 
     Set<ProxyRisk> risks() {
         return Set.copyOf(reported.keySet());
+    }
+
+    private static String describe(ProxyRisk risk) {
+        return switch (risk) {
+            case LOGIN -> "authentication failure";
+            case REPLICA -> "unreachable replica";
+            case SENTINELS -> "unreachable sentinels";
+            case ISOLATION -> "isolated primary";
+            case CERTIFICATE -> "expiring or rejected TLS certificate";
+            case CONNECT -> "server not accepting connections";
+        };
     }
 }

@@ -273,7 +273,8 @@ public final class CacheSpec<V> {
     void validate() {
         if (followSpec != null && agreement != Agreement.NEVER_OLDER) {
             throw new IllegalArgumentException(
-                    "A cache with the follow rules " + followSpec.describeRules() + " must be never-older, but is "
+                    "A cache with the follow rules " + followSpec.describeRules() + " requires the consistency level"
+                            + " never-older, but uses "
                             + agreement.id() + ". Only never-older caches detect evictions lost in a Redis failover");
         }
         if (times.refreshAhead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
@@ -285,8 +286,8 @@ public final class CacheSpec<V> {
             throw new IllegalArgumentException("The near cache lease is " + format(near.lease())
                     + ", but must be at most "
                     + format(NearLease.MAX_DURATION)
-                    + ", because every transaction that changes the cache waits that long. Shorten it, or make the"
-                    + " cache "
+                    + ", because every transaction that changes the cache waits that long. Shorten the lease, or use"
+                    + " the weaker consistency level "
                     + Agreement.SOON_EQUAL.id());
         }
     }
@@ -309,13 +310,14 @@ public final class CacheSpec<V> {
 
     @Override
     public String toString() {
-        return "CacheSpec[" + agreement.id() + ", expiry " + times.expiry + ", absence " + times.absence
-                + ", longest load " + times.maxLoad + ", waits for others " + times.maxWait
-                + (times.refreshAhead.toMillis() == 0 ? "" : ", refreshes " + times.refreshAhead + " ahead")
+        return "CacheSpec[" + agreement.id() + ", expiry " + format(times.expiry)
+                + ", absence " + format(times.absence) + ", longestLoad " + format(times.maxLoad)
+                + ", waitForOthers " + format(times.maxWait)
+                + (times.refreshAhead.toMillis() == 0 ? "" : ", refreshAhead " + format(times.refreshAhead))
                 + (followSpec == null
                         ? ""
-                        : ", follows " + followSpec.describeRules() + " within " + followSpec.bound())
-                + (times.staleIfError.isZero() ? "" : ", stale if error " + times.staleIfError)
+                        : ", follows " + followSpec.describeRules() + " within " + format(followSpec.bound()))
+                + (times.staleIfError.isZero() ? "" : ", staleIfError " + format(times.staleIfError))
                 + (bypass ? "" : ", no bypass")
                 + (replicas == null ? "" : replicas ? ", replicas" : ", no replicas")
                 + (near == null ? "" : ", near " + near.maxEntries() + " entries, lease " + near.lease()) + "]";

@@ -181,7 +181,8 @@ public final class CachedDatabase implements AutoCloseable {
         // unkeptPromises() maps each guarantee that this Redis cannot support to the reason.
         String reason = redis.topology().unkeptPromises().get(Promise.DATABASE_CACHE);
         if (reason != null) {
-            throw new DatabaseException("Cannot create a never-older cache on this Redis endpoint. "
+            throw new DatabaseException("Cannot create a cache with the consistency level never-older on this Redis"
+                    + " endpoint. "
                     + Promise.describe(Map.of(Promise.DATABASE_CACHE, reason))
                     + " Use the weaker consistency level soon-equal, or an endpoint that reports its replication"
                     + " state.");
@@ -255,7 +256,7 @@ public final class CachedDatabase implements AutoCloseable {
     public <K, V> ReadThrough<K, V> cacheIn(String namespace, String name, CacheSpec<V> spec) throws SQLException {
         if (spec.toConfig().refreshAheadMillis() > 0) {
             throw new IllegalArgumentException(
-                    "The cache " + name + " has refreshAhead, but no loader. Add a loader, or remove refreshAhead");
+                    "The cache '" + name + "' has refreshAhead, but no loader. Add a loader, or remove refreshAhead");
         }
         return createCache(name, namespace, null, spec);
     }

@@ -131,7 +131,7 @@ public final class Changes {
             if (!invalidators.isEmpty() && !invalidator.hasSameDatabase(invalidators.get(0))) {
                 throw new IllegalArgumentException(
                         "One transaction cannot invalidate caches of different CachedDatabase instances: "
-                                + cacheNames() + ". Report changes to each cache in a transaction of its own database");
+                                + cacheNames() + ". Invalidate each cache in a transaction on that cache's database");
             }
             invalidators.add(invalidator);
             entry.getValue()

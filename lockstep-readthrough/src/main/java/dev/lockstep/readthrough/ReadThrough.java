@@ -161,8 +161,8 @@ public final class ReadThrough<K, V> {
      */
     public ReadThrough<K, V> in(Namespace namespace) {
         if (namespacePolicy == null) {
-            throw new IllegalStateException("The cache " + keyspace
-                    + " does not support namespaces because it has a loader. Create the cache without a loader, and"
+            throw new IllegalStateException("The cache '" + keyspace
+                    + "' does not support namespaces because it has a loader. Create the cache without a loader, and"
                     + " use lookUp(key)");
         }
         Keyspace other = root.keyspace.forNamespace(namespace, namespacePolicy);
@@ -326,9 +326,10 @@ public final class ReadThrough<K, V> {
     private void invalidateBeforeCommit(Connection transaction, List<RedisKey> redisKeys, String alternativeMethod)
             throws SQLException {
         if (invalidator == null) {
-            throw new IllegalStateException("The cache " + keyspace + " is " + Agreement.SOON_EQUAL.id()
+            throw new IllegalStateException("The cache '" + keyspace + "' has the consistency level "
+                    + Agreement.SOON_EQUAL.id()
                     + ", so it cannot be invalidated before a commit. Call " + alternativeMethod
-                    + " after the commit, or make the cache never-older");
+                    + " after the commit, or use the level never-older");
         }
         Changes pending = new Changes();
         pending.addRedisKeys(this, redisKeys);
@@ -356,9 +357,9 @@ public final class ReadThrough<K, V> {
     private void warnIfNeverOlder() {
         if (invalidator != null) {
             warnings.warnOnce(
-                    "changed() was called on the cache {}, which is never-older. This is only correct for"
-                            + " changes made outside the application. A transaction must call changing(connection, keys)"
-                            + " before its commit, or stale values may remain until they expire",
+                    "changed() was called on the cache '{}', whose consistency level is never-older. Use changed() only"
+                            + " for changes made outside the application. In a transaction, call changing(connection,"
+                            + " keys) before the commit; otherwise stale values may remain until they expire",
                     keyspace);
         }
     }
@@ -389,7 +390,7 @@ public final class ReadThrough<K, V> {
             return reachable.size() == redisKeys.size();
         } catch (RuntimeException e) {
             warnings.warnOnce(
-                    "Cannot evict from the cache {}; stale values may remain until they expire: {}",
+                    "Cannot evict from the cache '{}'; stale values may remain until they expire: {}",
                     keyspace,
                     e.toString());
             return false;

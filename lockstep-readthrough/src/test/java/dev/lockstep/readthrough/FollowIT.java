@@ -232,7 +232,7 @@ class FollowIT {
             database.run("update product set price = 11 where id = 1");
             awaitValue(prices, "01", "11");
             assertThatThrownBy(() -> pod.cache("prices", PRICE, TEXT.follow("currency(id)")))
-                    .hasMessageContaining("already follows [product(id)]");
+                    .hasMessageContaining("already exists with the follow rules [product(id)]");
         }
     }
 

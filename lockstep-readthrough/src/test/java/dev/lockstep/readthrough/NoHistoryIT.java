@@ -80,7 +80,7 @@ class NoHistoryIT {
 
     private static long warnings(Pod pod) {
         return pod.log.lines().stream()
-                .filter(line -> line.startsWith("Never-older caches are bypassed"))
+                .filter(line -> line.startsWith("Caches with the consistency level never-older are bypassed"))
                 .count();
     }
 

@@ -144,7 +144,7 @@ public abstract class OldReads {
         app(redis, pool(next), NEVER_OLDER).set(1, 80);
 
         await().untilAsserted(() ->
-                assertThatThrownBy(() -> reader.get(1)).hasStackTraceContaining("a replica or a former primary"));
+                assertThatThrownBy(() -> reader.get(1)).hasStackTraceContaining("replica or a former primary"));
 
         stale.address = next;
         assertThat(firstAnswer(reader, 1)).isEqualTo(80);

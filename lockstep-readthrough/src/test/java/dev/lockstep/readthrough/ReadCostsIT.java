@@ -45,7 +45,7 @@ class ReadCostsIT {
                 .until(() -> {
                     Pod.commit(writer, prices, 1, price.incrementAndGet());
                     assertThat(prices.get(1)).isEqualTo(price.get());
-                    return pod.log.lines().stream().anyMatch(line -> line.startsWith("A key of the cache busy"))
+                    return pod.log.lines().stream().anyMatch(line -> line.startsWith("A key of the cache 'busy'"))
                             && pod.redis.primary().sync().get("busy:1") == null;
                 });
 
@@ -71,8 +71,8 @@ class ReadCostsIT {
 
         await().until(() -> reports.get(1) == 1
                 && pod.log.lines().stream()
-                        .anyMatch(
-                                line -> line.matches("A value of the cache endless took .* longestLoad is 100 ms.*")));
+                        .anyMatch(line ->
+                                line.matches("A value of the cache 'endless' took .* longestLoad is 100 ms.*")));
 
         try (Lookup<Integer> next = reports.lookUp(1)) {
             assertThat(next.mayFill()).isFalse();

@@ -151,7 +151,7 @@ class UpgradeIT {
         assertThat(items.get(renamed)).isEqualTo(loaded);
         assertThat(redis.keys("items:7*")).isEmpty();
         String advice = pod.log.lines().stream()
-                .filter(line -> line.startsWith("The cache items is bypassed for keys"))
+                .filter(line -> line.startsWith("The cache 'items' is bypassed for keys"))
                 .findFirst()
                 .orElseThrow();
         if (database.kind.isMysql()) {

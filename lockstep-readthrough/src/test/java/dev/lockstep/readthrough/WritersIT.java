@@ -155,14 +155,14 @@ class WritersIT {
         prices.changed(List.of(1));
         prices.changed(List.of(2));
         assertThat(pod.log.lines())
-                .filteredOn(line -> line.startsWith("changed() was called on the cache mistaken"))
+                .filteredOn(line -> line.startsWith("changed() was called on the cache 'mistaken'"))
                 .hasSize(1);
 
         if (database.kind == Dialect.POSTGRESQL) {
             prices.changing(transaction, 1);
             assertThat(pod.log.lines())
                     .anyMatch(line ->
-                            line.contains("the cache mistaken ran in a transaction that has not written anything"));
+                            line.contains("the cache 'mistaken' ran in a transaction that has not written anything"));
         }
     }
 

@@ -60,8 +60,8 @@ abstract class FactorySettings extends LettuceConnectionFactory {
         if (!Objects.equals(current, requested)) {
             throw new IllegalStateException(
                     setter + " cannot take effect: Lockstep has already connected with the settings of this factory."
-                            + " Configure it with spring.data.redis.*, or in the @Bean method. For another server or"
-                            + " database, declare a second factory");
+                            + " Configure the factory with spring.data.redis.*, or in the @Bean method. For another"
+                            + " server or database, declare a second factory");
         }
     }
 

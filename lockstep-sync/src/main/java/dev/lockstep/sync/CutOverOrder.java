@@ -50,7 +50,7 @@ public final class CutOverOrder {
 
     static void requireNoDatabase(Deployment target) {
         if (target.database() != 0) {
-            throw new IllegalArgumentException("The target URI must not select a database, but selects "
+            throw new IllegalArgumentException("The target URI must not select a database, but selects database "
                     + target.database()
                     + ". Use the same URI as for sync");
         }

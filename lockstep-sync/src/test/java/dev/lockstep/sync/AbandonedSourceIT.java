@@ -85,7 +85,7 @@ class AbandonedSourceIT {
         await().atMost(BOUND).until(() -> Copies.count(target, "order:") == 99);
         promoted.command("FLUSHALL");
         promoted.command("MSET", "after", "1", "order:1", "after");
-        assertThat(Copies.awaitTrouble(sync, BOUND, "the copy is paused").problem())
+        assertThat(Copies.awaitTrouble(sync, BOUND, "copying is paused").problem())
                 .contains("restart sync", former.port() + " a replica");
         assertThat(Copies.count(target, "order:")).isEqualTo(99);
         assertThat(target.primary().command("GET", "order:1")).isEqualTo("x");
@@ -155,7 +155,7 @@ class AbandonedSourceIT {
             assertThatThrownBy(() -> sync.cutOver(BOUND, () -> true, step -> {}))
                     .hasMessageContaining("Do not switch");
             promoted.command("FLUSHALL");
-            Copies.awaitTrouble(sync, BOUND, "the copy is paused");
+            Copies.awaitTrouble(sync, BOUND, "copying is paused");
             assertThat(Copies.count(target, "order:")).isEqualTo(1);
             endpoint.moveTo(promoted);
             writeAndAwait("after");

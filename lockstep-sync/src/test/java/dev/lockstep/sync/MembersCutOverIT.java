@@ -195,7 +195,7 @@ class MembersCutOverIT {
                 takeOrders(all.get(1), source, target, line -> {});
                 takeOrders(last, source, target, line -> {});
                 assertThatThrownBy(CutOverOrder.to(at(target))::give)
-                        .hasMessageContaining("cancelled by sync" + " process 2/3");
+                        .hasMessageContaining("cancelled because of sync process 2/3");
                 all.each().set(2, settings.member(new Member(2, 3)).start());
                 Copies.fill(source, "later:", 300, 10);
                 SyncIT.assertEqual(source, target);

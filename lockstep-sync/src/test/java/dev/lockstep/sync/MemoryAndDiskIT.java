@@ -88,7 +88,7 @@ class MemoryAndDiskIT {
             source.primary().command("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
             Preflight preflight = settings.preflight();
             assertThat(preflight.obstacles()).isEmpty();
-            assertThat(preflight.findings().toString()).contains("it would evict keys");
+            assertThat(preflight.findings().toString()).contains("the node would evict keys");
             Copies.inStep(settings, BOUND).close();
             assertThat(Copies.count(target, "key:")).isPositive();
 
@@ -99,7 +99,7 @@ class MemoryAndDiskIT {
                             .contains("repl_backlog_active:0"));
             Copies.fill(source, "more:", 2_000, 4_000); // the backlog has left room behind
             backup.once();
-            assertThat(warnings).anyMatch(text -> text.contains("it would evict keys"));
+            assertThat(warnings).anyMatch(text -> text.contains("the node would evict keys"));
         }
     }
 

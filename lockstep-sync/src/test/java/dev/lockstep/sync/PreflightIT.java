@@ -56,7 +56,7 @@ class PreflightIT {
             assertThat(texts(preflight, Preflight.Weight.FAILS))
                     .containsExactly(
                             "The source has keys in database 1, but the target cluster has database 0 only. Select"
-                                    + " database 0 (--databases 0), map the others to it (--map-database),"
+                                    + " database 0 (--databases 0), map the other databases to 0 (--map-database),"
                                     + " set cluster-databases on the target (Valkey 9), or copy to a non-cluster target");
             assertThat(preflight.isClear()).isFalse();
             assertThat(texts(preflight, Preflight.Weight.WARNING))

@@ -467,7 +467,7 @@ class PromotionIT {
                 LocalDeployment target = LocalRedis.standalone().start()) {
             write(source, 5_000);
             Promotion promotion = Promotion.of(at(target));
-            assertThatThrownBy(() -> run(promotion)).hasMessageContaining("The target has no copy");
+            assertThatThrownBy(() -> run(promotion)).hasMessageContaining("The target has no synced copy");
             Sync sync = Copies.slow(source, target, spool).keysPerSecond(100).start();
             try (sync) {
                 await().atMost(BOUND).until(() -> hasGrace(target));

@@ -228,7 +228,8 @@ class StartChecksIT {
             Copies.fill(source, "key:", 10, 1);
             SyncSettings plain = between(source.uri(), target.uri()).way(Way.KEY_BY_KEY);
             SyncSettings cutOver = plain.endsByCutOver(true);
-            assertThat(cutOver.preflight().toString()).contains("supports pausing writes", "can read the target");
+            assertThat(cutOver.preflight().toString())
+                    .contains("supports pausing writes", "The target permits the commands needed to compare");
             assertThat(String.valueOf(source.primary().command("INFO", "commandstats")))
                     .as("each CLIENT PAUSE has failed, so none has paused a client")
                     .containsPattern("cmdstat_client.pause:calls=(\\d+),.*failed_calls=\\1\\b");
@@ -251,7 +252,7 @@ class StartChecksIT {
             assertThat(found.obstacles())
                     .singleElement()
                     .asString()
-                    .contains("comparison before a cut-over is not allowed to run type");
+                    .contains("compares source and target, but the user is not allowed to run type");
             assertThat(found.toString()).contains("Cannot track key changes");
         }
     }

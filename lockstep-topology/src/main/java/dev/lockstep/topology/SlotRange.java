@@ -18,7 +18,8 @@ public record SlotRange(int first, int last) {
 
     public SlotRange {
         if (first < 0 || last > 16383 || first > last) {
-            throw new IllegalArgumentException("Slot range " + first + "-" + last + " is not within 0-16383");
+            throw new IllegalArgumentException(
+                    "Invalid slot range " + first + "-" + last + ": expected an ascending range within 0-16383");
         }
     }
 

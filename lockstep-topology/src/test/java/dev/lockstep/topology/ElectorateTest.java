@@ -55,6 +55,6 @@ class ElectorateTest {
     void those_that_are_down_may_come_back() {
         Electorate down = electorate(sentinel(1, true, 2), sentinel(2, false, 2), sentinel(3, false, 2));
         assertThat(down.count()).isEqualTo("only 1 of 3 sentinels is reachable");
-        assertThat(down.cure()).startsWith("Restart the unreachable sentinels or, if they were removed permanently");
+        assertThat(down.cure()).startsWith("Restart the unreachable sentinels. If they were removed permanently");
     }
 }

@@ -96,7 +96,7 @@ class SwitchoverAdviceIT {
                     .containsSubsequence(
                             "will run CONFIG REWRITE on " + at(replica),
                             "Writes are paused",
-                            "The configuration file of " + at(old) + " was not updated");
+                            "Skipped CONFIG REWRITE on the old primary " + at(old));
             assertThat(file).content().doesNotContain("copier");
         }
     }

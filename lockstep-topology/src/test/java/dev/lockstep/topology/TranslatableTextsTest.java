@@ -39,8 +39,8 @@ class TranslatableTextsTest {
 
         assertThat(Promise.describe(topology.unkeptPromises()))
                 .isEqualTo("Because the endpoint does not support RESP3, Lockstep cannot provide:"
-                        + " reads from replicas; near cache hits.");
+                        + " reads from replicas; near cache hits. See docs/guarantees.md.");
         assertThat(Promise.describeMessage(topology.unkeptPromiseMessages()).format(Locale.CHINESE))
-                .isEqualTo("由于端点不支持 RESP3，Lockstep 无法提供：从副本读取；近端缓存命中。");
+                .isEqualTo("由于端点不支持 RESP3，Lockstep 无法提供：从副本读取；近端缓存命中。见 docs/guarantees.md。");
     }
 }

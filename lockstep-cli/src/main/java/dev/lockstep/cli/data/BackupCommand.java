@@ -88,16 +88,16 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--release",
             paramLabel = "NAME",
-            description = "Unpin this restore point and exit. When the source loses many keys, the restore point"
-                    + " before the loss is pinned, which exempts it from --keep.",
+            description = "Unpin this restore point, so that --keep can delete it, and exit. When the source loses"
+                    + " many keys, the backup pins the last restore point before the loss.",
             order = 6)
     private @Nullable String momentToRelease;
 
     @Option(
             names = "--moment-every",
             paramLabel = "TIME",
-            description = "Create a restore point that is consistent across shards at this interval. Each one"
-                    + " briefly pauses writes on the source. Default: never.",
+            description = "How often to create a restore point that is consistent across shards. Each one briefly"
+                    + " pauses writes on the source. Default: never.",
             order = 5)
     private @Nullable Duration momentInterval;
 
@@ -125,8 +125,8 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--upload-lag",
             paramLabel = "TIME",
-            description = "Maximum time by which the uploads of --after may lag behind the backup, at least 1m."
-                    + " Default: 1h.",
+            description = "How far the copy uploaded by the --after program may lag behind the backup directory. At"
+                    + " least 1m. Default: 1h.",
             order = 9)
     private Duration uploadLag = Duration.ofHours(1);
 

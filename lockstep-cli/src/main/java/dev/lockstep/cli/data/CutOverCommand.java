@@ -27,14 +27,13 @@ import picocli.CommandLine.Option;
         name = "cut-over",
         description = {
             "Completes a migration, so the application can switch to the target.",
-            "The request reaches the running sync through the target, so sync can run on any host."
-                    + " Sync compares source and target while writes continue. It then pauses writes on the"
-                    + " source (or asks you to stop the writers, if the source cannot pause) and compares the"
-                    + " remaining keys. This command shows the progress and reports when to switch.",
+            "Sends a cut-over request to the running sync through the target, so sync can run on any host. Sync"
+                    + " compares source and target while writes continue. It then pauses writes on the source (or asks"
+                    + " you to stop the writers, if the source cannot pause) and rechecks the recently changed keys."
+                    + " This command shows the progress and reports when to switch.",
             "Ctrl-C cancels the cut-over, and sync keeps running.",
-            "With --source-lost, promotes a standby whose source is down, whether or not sync is"
-                    + " running, and reports up to what time the target has the source's writes. If"
-                    + " interrupted, run it again."
+            "With --source-lost, promotes the target when the source is down, even if sync is not running, and reports"
+                    + " the time up to which writes were replicated. If interrupted, run the command again."
         },
         footer = {
             "",
@@ -90,8 +89,8 @@ public final class CutOverCommand implements Callable<Integer> {
     @Option(
             names = "--quiet-for",
             paramLabel = "TIME",
-            description = "Without a pause, how long the source must receive no writes before the writers are"
-                    + " considered stopped. Default: 1.5s, or longer if writes were infrequent.",
+            description = "If the cut-over does not pause writes: the writers count as stopped once the source has"
+                    + " received no writes for this long. Default: 1.5s, or longer if writes were infrequent.",
             order = 4)
     private Duration quietPeriod = Duration.ZERO;
 
@@ -104,8 +103,8 @@ public final class CutOverCommand implements Callable<Integer> {
 
     @Option(
             names = "--source-lost",
-            description = "Promote the target without the source. A running sync first applies the data it has"
-                    + " received. Later writes to the source are lost.",
+            description = "Promote the target when the source is down. A running sync first applies the data it has"
+                    + " received. Writes that sync has not received are lost.",
             order = 10)
     private boolean sourceLost;
 

@@ -62,8 +62,9 @@ record CutOverFacts(
                                     + " and stay paused for another " + formatMillis(heldMillis)
                                     + ". After that, the source accepts writes again.");
         } else {
-            output.line("Cut-over aborted: do not switch to the target. The source accepts writes (paused for "
-                    + formatMillis(pausedMillis) + "). " + adviceAfterFailure + ".");
+            output.line("Cut-over aborted: do not switch to the target. The source accepts writes"
+                    + (pausedMillis == 0 ? "" : " again after a pause of " + formatMillis(pausedMillis)) + ". "
+                    + adviceAfterFailure + ".");
         }
     }
 

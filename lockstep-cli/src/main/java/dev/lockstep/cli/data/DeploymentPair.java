@@ -50,7 +50,8 @@ final class DeploymentPair {
         Deployment deployment = from.deployment();
         if (deployment == null) {
             throw new IllegalArgumentException(
-                    "Invalid value for --from: expected a deployment, not files. Load the files with sync first");
+                    "Invalid value for --from: expected a deployment, not files. To compare files, first load them"
+                            + " into a server with sync --from file:PATH");
         }
         return deployment;
     }

@@ -98,7 +98,8 @@ record FolderFacts(
         }
         if (deep != null) {
             output.line("");
-            output.line("Restored data compared with the live deployment (keys written since the backup also differ):");
+            output.line("Restored data compared with the live deployment (keys written since the backup are expected"
+                    + " to differ):");
             deep.print(output);
         }
     }

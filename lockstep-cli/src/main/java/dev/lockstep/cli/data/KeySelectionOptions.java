@@ -54,9 +54,9 @@ final class KeySelectionOptions {
     @Option(
             names = "--copy-name",
             paramLabel = "NAME",
-            description = "Name of this sync, if several sources share one target. Use the options above to keep"
-                    + " their keys from overlapping. Function libraries that exist only in the target are"
-                    + " ignored.",
+            description = "Name of this sync, required if several syncs write to one target. Keep their keys apart"
+                    + " with --include, --map-prefix or --map-database. A named sync ignores function libraries that"
+                    + " exist only in the target.",
             order = 7)
     private @Nullable String copyName;
 

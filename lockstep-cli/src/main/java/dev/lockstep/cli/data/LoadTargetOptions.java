@@ -18,8 +18,8 @@ final class LoadTargetOptions {
 
     @Option(
             names = "--ignore-target-memory",
-            description = "Load even if the data exceeds the target's maxmemory, and do not stop before the"
-                    + " target is full.",
+            description = "Skip the memory checks: load even if the data exceeds the target's maxmemory, and continue"
+                    + " when the target is almost full.",
             order = 13)
     private boolean ignoreTargetMemory;
 

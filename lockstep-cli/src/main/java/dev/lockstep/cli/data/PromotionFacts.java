@@ -85,8 +85,8 @@ record PromotionFacts(
         if (promotedAt != null) {
             output.line("The target was promoted at " + withAge(promotedAt, now) + ". Point the application to "
                     + CutOverFacts.withoutLogin(to) + " now.");
-            output.line("If the source comes back, it will accept writes. Make sure that the application cannot"
-                    + " reach it.");
+            output.line("If the source comes back, it will still accept writes, so block the application from"
+                    + " connecting to it.");
         } else {
             output.line(
                     refusals.isEmpty()

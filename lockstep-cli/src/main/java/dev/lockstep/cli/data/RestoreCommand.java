@@ -138,7 +138,8 @@ public final class RestoreCommand implements Callable<Integer> {
     @Option(
             names = "--rate",
             paramLabel = "N",
-            description = "Limit writes per second, in keys and commands (5000) or in bytes (20M). Default: no limit.",
+            description = "Maximum write rate: keys and commands per second, such as 5000, or bytes per second, such"
+                    + " as 20M. Default: no limit.",
             converter = Rate.Converter.class,
             order = 11)
     private Rate rate = Rate.NONE;
@@ -147,7 +148,8 @@ public final class RestoreCommand implements Callable<Integer> {
             names = "--lose",
             paramLabel = "WHAT",
             split = ",",
-            description = "Data to drop if the target does not support it; see sync --help.",
+            description = "Features to drop if the target does not support them, such as field-expiry (hash field"
+                    + " TTLs). See sync --help for the list.",
             order = 12)
     private String[] droppedFeatures = {};
 
@@ -220,7 +222,7 @@ public final class RestoreCommand implements Callable<Integer> {
     }
 
     private RestoreFacts restoreToFolders(Path folders, LoadProgress progress) throws InterruptedException {
-        common.rejectOptions(TARGET_ONLY_OPTIONS, "--into, which writes the data unchanged; use --to instead");
+        common.rejectOptions(TARGET_ONLY_OPTIONS, "--into, which exports the backup as is; use --to instead");
         if (expiry == Expiry.AS_THEN) {
             throw common.usageError(
                     "--expiry as-then cannot be used with --into, which keeps the original expiry times;"

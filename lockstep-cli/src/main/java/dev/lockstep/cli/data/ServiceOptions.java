@@ -29,8 +29,8 @@ final class ServiceOptions {
     @Option(
             names = "--listen",
             paramLabel = "ADDRESS",
-            description = "Serve /metrics, /healthz, /readyz and the status for watch --copy on HOST:PORT, or on"
-                    + " a port of 127.0.0.1 such as 9641.",
+            description = "Serve /metrics, /healthz, /readyz and the sync status (read by watch --copy) over HTTP."
+                    + " ADDRESS is HOST:PORT, or just a port such as 9641 to listen on 127.0.0.1.",
             order = 40)
     private @Nullable String listen;
 

@@ -68,7 +68,7 @@ import picocli.CommandLine.Option;
             "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Exit codes (see also ${ROOT-COMMAND-NAME} --help):",
-            "  0    stopped by Ctrl-C, or --until-caught-up, a cut-over or a load completed",
+            "  0    stopped by Ctrl-C, caught up, cut-over complete, or files loaded",
             "  3    source and target differ at the cut-over, or --salvage skipped data",
             "  130  --until-caught-up, --cut-over or a file import was interrupted",
             "",
@@ -141,8 +141,9 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--rate",
             paramLabel = "N",
-            description = "Limit writes to the target per second, in keys or commands (5000) or in bytes (20M)."
-                    + " Without PSYNC, this also limits reads from the source. Default: no limit.",
+            description = "Maximum write rate to the target: keys or commands per second, such as 5000, or bytes per"
+                    + " second, such as 20M. In key-by-key mode, this also limits reads from the source. Default: no"
+                    + " limit.",
             converter = Rate.Converter.class,
             order = 13)
     private Rate rate = Rate.NONE;
@@ -156,16 +157,15 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--accept-loss",
-            description = "Continue even if the source came back with less than half of its keys, and delete the"
-                    + " lost keys from the target. Applies until the sync is live again.",
+            description = "Continue even if the source has lost more than half of its keys, for example in a restart,"
+                    + " and delete those keys from the target too. Applies only until the sync has caught up.",
             order = 15)
     private boolean acceptLoss;
 
     @Option(
             names = "--pin-target",
-            description = "Record the target's identity in the spool directory, and refuse to start if its"
-                    + " address now points to a different, non-empty deployment. Recommended if sync is"
-                    + " restarted automatically.",
+            description = "Remember the target in the spool directory, and refuse later starts if --to leads to a"
+                    + " different, non-empty deployment. Recommended if sync is restarted automatically.",
             order = 15)
     private boolean pinTarget;
 
@@ -173,8 +173,9 @@ public final class SyncCommand implements Callable<Integer> {
             names = "--lose",
             paramLabel = "WHAT",
             split = ",",
-            description = "Data to drop if the target does not support it: field-expiry, member-expiry,"
-                    + " released-entries, duplicate-ids. Default: stop with an error.",
+            description = "Features to drop if the target does not support them: field-expiry (hash field TTLs),"
+                    + " member-expiry (set member TTLs), released-entries (XNACK state), duplicate-ids (XADD IDMP"
+                    + " deduplication). Default: stop with an error.",
             order = 16)
     private String[] droppedFeatures = {};
 
@@ -257,8 +258,8 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--overwrite-cut-over",
             paramLabel = "TIME",
-            description = "Overwrite a target that was handed to the application by the cut-over at TIME. Without"
-                    + " this option, sync refuses to start and prints that time.",
+            description = "Sync to a target again after a cut-over, overwriting its data. TIME is the time of that"
+                    + " cut-over. Without this option, sync refuses to start and prints the value to use.",
             converter = CutOverTimeConverter.class,
             order = 25)
     private @Nullable Instant overwriteCutOver;

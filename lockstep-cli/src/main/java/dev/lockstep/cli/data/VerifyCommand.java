@@ -52,7 +52,7 @@ import picocli.CommandLine.Parameters;
             "",
             "Exit codes (see also ${ROOT-COMMAND-NAME} --help):",
             "  0    equal, or DIR is intact",
-            "  1    a key kept changing, or --fail-on-empty found no key to compare",
+            "  1    inconclusive (a key kept changing), or no keys with --fail-on-empty",
             "  3    different, or DIR is corrupt, has a gap or has no restore point",
             "",
             "Examples:",
@@ -81,8 +81,8 @@ public final class VerifyCommand implements Callable<Integer> {
 
     @Option(
             names = "--deep",
-            description = "Also restore DIR into the empty deployment --to, and count the keys that differ from"
-                    + " the live deployment --from. The restored data is left in --to.",
+            description = "Also restore DIR into the empty deployment given by --to, and compare the result with the"
+                    + " live deployment given by --from. The restored data is not deleted afterwards.",
             order = 2)
     private boolean deep;
 
@@ -104,8 +104,8 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(
             names = "--member",
             paramLabel = "I/N",
-            description = "Compare only part I (0 to N-1) of N parts of the keys. Together, the N runs compare"
-                    + " each key once.",
+            description = "Split the keys into N parts and compare only part I (0 to N-1). Run once for each I to"
+                    + " compare all keys.",
             order = 6)
     private Member member = Member.ONLY;
 
@@ -142,7 +142,8 @@ public final class VerifyCommand implements Callable<Integer> {
             paramLabel = "WHAT",
             split = ",",
             description =
-                    "The --lose value used for sync. With field-expiry, the TTLs of hash fields are not" + " compared.",
+                    "Ignore features that sync dropped; pass the same value as for sync --lose. With field-expiry, the"
+                            + " TTLs of hash fields are not compared.",
             order = 10)
     private String[] droppedFeatures = {};
 

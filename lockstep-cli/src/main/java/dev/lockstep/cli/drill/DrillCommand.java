@@ -40,15 +40,16 @@ import picocli.CommandLine.Option;
                     + " migrated (cluster only), and the primary is killed. With --seed, --duration or --faults,"
                     + " the schedule is random and determined by the seed.",
             "",
-            "With --topology endpoint, clients connect through one address that follows the primary, as with a"
-                    + " managed service. The drill checks the guarantees that apply there and lists the others.",
+            "With --topology endpoint, clients connect through one address that follows the primary, as with a managed"
+                    + " service. The drill checks the guarantees that hold behind such an address, and lists those"
+                    + " that do not apply.",
             "",
             "With --workload sync, the drill copies one deployment to another under write load and repeatedly kills"
                     + " the sync process. It then runs a cut-over and checks that source and target match.",
             "",
-            "With --workload database, the drill also starts a database with caches in front of it, and fails the"
-                    + " database and the application processes too. It checks for stale reads, compares common"
-                    + " invalidation patterns, and reports how quickly writers recover."
+            "With --workload database, the drill also starts a database with caches in front of it, and injects"
+                    + " faults into the database and the application processes too. It checks for stale reads, compares"
+                    + " common invalidation patterns, and reports how quickly writers recover."
         },
         footer = {
             "",
@@ -159,8 +160,8 @@ public final class DrillCommand implements Callable<Integer> {
     private void checkPicture() {
         DrillOptions.Workload workload = options.workload();
         if (picture != null && workload != DrillOptions.Workload.CLIENT) {
-            throw new IllegalArgumentException(
-                    "--picture is not supported with --workload " + workload.id() + "; the report includes a timeline");
+            throw new IllegalArgumentException("--picture is not supported with --workload " + workload.id()
+                    + "; see the timeline in the HTML report instead");
         }
         if (picture != null && campaignSize != null) {
             throw new IllegalArgumentException(

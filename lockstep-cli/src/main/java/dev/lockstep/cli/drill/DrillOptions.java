@@ -42,9 +42,8 @@ final class DrillOptions {
     @Option(
             names = "--workload",
             paramLabel = "WHAT",
-            description =
-                    "What to test: client (its guarantees), sync (the target matches the source) or database (caches"
-                            + " match the database). Default: client.",
+            description = "What to test: client (the Java client's guarantees), sync (the target matches the source) or"
+                    + " database (caches match the database). Default: client.",
             order = 0)
     private String workload = Workload.CLIENT.id();
 
@@ -97,8 +96,9 @@ final class DrillOptions {
             names = "--without-psync",
             paramLabel = "HOW",
             description =
-                    "With --workload sync, deny PSYNC on the source and detect changes by HOW: tracking, events or"
-                            + " none. Uses a fixed set of faults and a default rate of 2000.",
+                    "With --workload sync, deny PSYNC on the source. HOW is how sync must detect changes: tracking"
+                            + " (CLIENT TRACKING), events (keyspace notifications) or none (repeated full scans). Uses"
+                            + " a fixed set of faults and, by default, 2000 writes per second.",
             order = 11)
     private @Nullable String withoutPsync;
 
@@ -106,8 +106,8 @@ final class DrillOptions {
             names = "--members",
             paramLabel = "N",
             description =
-                    "With --workload sync, the number of sync processes that share a cluster, two shards each. Uses"
-                            + " a fixed set of overlapping faults every 20s.",
+                    "With --workload sync, copy a cluster with N sync processes, each handling two shards. Injects a"
+                            + " fixed set of overlapping faults every 20s.",
             order = 11)
     private @Nullable Integer members;
 
@@ -115,18 +115,18 @@ final class DrillOptions {
             names = "--duration",
             paramLabel = "TIME",
             description =
-                    "Duration of the load, 5s to 1h. Default: 60s with a random schedule. With --workload sync (one"
-                            + " fault every 10s; default 40s) or database (default 30s), at least 10s.",
+                    "How long to run the load, from 5s (10s for the sync and database workloads) to 1h. Default: 60s"
+                            + " for a random client drill, 40s for sync (one fault every 10s), 30s for database.",
             order = 2)
     private @Nullable Duration duration;
 
     @Option(
             names = "--faults",
             paramLabel = "LIST",
-            description = "Comma-separated faults to choose from; an unknown name prints the list. Default: all. With"
-                    + " --workload sync: usual (all except empty-source, exchange-source and lag faults)."
-                    + " With --workload database: primary faults and slot migrations. Atomic and cancelled"
-                    + " migrations run only if listed.",
+            description = "Comma-separated faults to choose from; an unknown name prints the list. Default for the"
+                    + " client workload: all. For sync: 'usual', which omits empty-source, exchange-source and the lag"
+                    + " faults. For database: faults of the primary, and slot migrations. Atomic and cancelled slot"
+                    + " migrations run only if named.",
             order = 3)
     private @Nullable String faults;
 
@@ -163,10 +163,10 @@ final class DrillOptions {
     @Option(
             names = "--database-faults",
             paramLabel = "LIST",
-            description = "Comma-separated faults for --workload database, or none. Database: end-connections,"
-                    + " restart, switchover. Application process: stale-address, stop-pod, cut-pod-redis,"
-                    + " cut-pod-database. With --follow: also waiting-replica, kill-follower, cut-followers."
-                    + " Default: all.",
+            description = "Comma-separated faults for --workload database, or none. Faults of the database:"
+                    + " end-connections, restart, switchover. Faults of an application process: stale-address,"
+                    + " stop-pod, cut-pod-redis, cut-pod-database. With --follow: also waiting-replica, kill-follower,"
+                    + " cut-followers. Default: all.",
             order = 12)
     private @Nullable String databaseFaults;
 

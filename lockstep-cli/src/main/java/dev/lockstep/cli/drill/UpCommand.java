@@ -21,9 +21,9 @@ import picocli.CommandLine.Parameters;
 @Command(
         name = "up",
         description = {
-            "Starts real Redis servers on 127.0.0.1 until you press Ctrl-C.",
-            "The first line of output is their URI. When the command exits for any reason, the servers are stopped"
-                    + " and their files are deleted, unless --dir is set."
+            "Runs real Redis servers on 127.0.0.1 until you press Ctrl-C.",
+            "The first line of output is their URI. When the command exits for any reason, the servers are stopped."
+                    + " Their files are deleted unless --dir is set."
         },
         footer = {
             "",

@@ -53,8 +53,8 @@ enum UpKind {
         int portCount = portCount(size);
         if (port != null) {
             if (port > MAX_PORT - portCount + 1) {
-                throw new IllegalArgumentException("--port must be at most " + (MAX_PORT - portCount + 1) + " for "
-                        + portCount + " ports, but was " + port);
+                throw new IllegalArgumentException("--port must be at most " + (MAX_PORT - portCount + 1) + ", but was "
+                        + port + (portCount == 1 ? "" : " (the servers need " + portCount + " consecutive ports)"));
             }
             plan.port(port);
         } else if (defaultPortsAreFree(size)) {
@@ -83,13 +83,13 @@ enum UpKind {
     private void refuseOptionsOfOtherKinds(Size size) {
         String name = name().toLowerCase(Locale.ROOT);
         if (size.sentinels() != null && this != SENTINEL) {
-            throw new IllegalArgumentException("--sentinels is not supported with " + name + "; use: up sentinel");
+            throw new IllegalArgumentException("--sentinels applies only to 'up sentinel', not to 'up " + name + "'");
         }
         if (size.sentinels() != null && size.sentinels() < 1) {
             throw new IllegalArgumentException("--sentinels must be at least 1, but was " + size.sentinels());
         }
         if (size.shards() != null && this != CLUSTER) {
-            throw new IllegalArgumentException("--shards is not supported with " + name + "; use: up cluster");
+            throw new IllegalArgumentException("--shards applies only to 'up cluster', not to 'up " + name + "'");
         }
     }
 

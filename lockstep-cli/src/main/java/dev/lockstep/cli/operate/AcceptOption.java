@@ -98,7 +98,7 @@ final class AcceptOption {
             List<String> suggestions = Spelling.nearest(code, known);
             throw new IllegalArgumentException("Unknown finding code '" + code + "' for --accept. "
                     + (suggestions.isEmpty()
-                            ? "Expected a code that doctor or watch reports, " + EXAMPLE
+                            ? "Expected a code that doctor or watch reports, such as replica-down"
                             : "Did you mean " + String.join(" or ", suggestions) + "?"));
         }
         return code;

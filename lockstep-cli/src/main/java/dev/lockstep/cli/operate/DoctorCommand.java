@@ -36,11 +36,11 @@ import picocli.CommandLine.Parameters;
         },
         footer = {
             "",
-            "To run all checks, the user of the data nodes needs these ACL permissions:",
+            "To run all checks, the Redis user needs these ACL permissions on the data nodes:",
             "  " + Doctor.RIGHTS,
             "Checks that lack a permission are skipped and listed.",
             "",
-            "Exits with 3 if a finding reaches --fail-on, and with 4 if no server of a deployment responds.",
+            "Exits with 3 if a finding reaches the --fail-on severity, and 4 if no server of a deployment responds.",
             "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Examples:",
@@ -218,7 +218,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 .toList();
         DoctorSummary summary = explained(code, matching);
         skipped.forEach(summary::addNote);
-        return matching.isEmpty() && skipped.isEmpty() ? summary.addNote("No finding has this code.") : summary;
+        return matching.isEmpty() && skipped.isEmpty() ? summary.addNote("No findings for this check.") : summary;
     }
 
     private record Facts(

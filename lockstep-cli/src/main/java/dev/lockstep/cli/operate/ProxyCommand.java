@@ -132,7 +132,7 @@ public final class ProxyCommand implements Callable<Integer> {
     @Option(
             names = "--listen",
             paramLabel = "ADDRESS",
-            description = "Serve /metrics, /healthz and /readyz on HOST:PORT, or on a port of 127.0.0.1 such as 9642.",
+            description = "Serve /metrics, /healthz and /readyz on HOST:PORT. A port alone binds to 127.0.0.1.",
             order = 40)
     private @Nullable String listen;
 
@@ -207,7 +207,7 @@ public final class ProxyCommand implements Callable<Integer> {
             gauge(
                     registry,
                     "risk",
-                    "1 if the condition in the cause label may break the next failover",
+                    "1 if the next failover is at risk, otherwise 0; the cause label identifies the risk",
                     risks.contains(risk) ? 1 : 0,
                     "cause",
                     risk.name().toLowerCase(Locale.ROOT));

@@ -37,8 +37,8 @@ import picocli.CommandLine.Parameters;
             "  redis://host:6379",
             "  redis-sentinel://host:26379,host:26379#mymaster",
             "  redis-cluster://host:7000,host:7001",
-            "For TLS, use rediss instead of redis. If only the sentinels or only the data nodes use TLS, add the parameter"
-                    + " sentinelTls=yes or sentinelTls=no. valkey is an alias for redis.",
+            "For TLS, use rediss instead of redis. To configure TLS separately for the sentinels, add the parameter"
+                    + " sentinelTls=yes or sentinelTls=no. The scheme valkey is an alias for redis.",
             "",
             "If the servers announce addresses that you cannot reach, map them with comma-separated pairs:",
             "  redis-cluster://host:7000?addressTranslation=10.0.0.5:6379=localhost:7001",

@@ -33,8 +33,8 @@ import picocli.CommandLine.Parameters;
                     + " required and also selects the shard.",
             "",
             "Writes are paused for less than a second. Afterwards, clients that still use the old"
-                    + " primary get a READONLY or MOVED error. With Sentinel, --to can add up to 10 s,"
-                    + " because the sentinels must first pick up the replica's new priority.",
+                    + " primary get a READONLY or MOVED error. With Sentinel and --to, the command can take up to"
+                    + " 10 s longer, because the sentinels must first pick up the replica's new priority.",
             "",
             "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
@@ -91,7 +91,7 @@ public final class SwitchoverCommand implements Callable<Integer> {
      * Refuses a single redis:// address, whose clients this command cannot redirect, and a deployment that hides its replication offsets.
      */
     private void rejectUnsupportedEndpoint(TopologyWatcher watcher) {
-        String advice = "For a managed service or a proxy, start the failover there";
+        String advice = "If this is a managed service or a proxy, use its own failover feature";
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
             throw refusal(
                     watcher.deployment().mode() == Deployment.Mode.CLUSTER

@@ -85,7 +85,7 @@ public final class WatchCommand implements Callable<Integer> {
     @Option(
             names = "--history",
             paramLabel = "DIR",
-            description = "Directory for the last seven days of history. Default: lockstep-history.",
+            description = "Directory that stores seven days of monitoring history. Default: lockstep-history.",
             order = 7)
     private Path history = Path.of("lockstep-history");
 
@@ -95,7 +95,7 @@ public final class WatchCommand implements Callable<Integer> {
     @Option(
             names = "--listen",
             paramLabel = "ADDRESS",
-            description = "Serve HTTP on HOST:PORT, or on a port of 127.0.0.1. Default: 9640.",
+            description = "Serve HTTP on HOST:PORT. A port alone binds to 127.0.0.1. Default: 9640.",
             order = 40)
     private String listen = "9640";
 

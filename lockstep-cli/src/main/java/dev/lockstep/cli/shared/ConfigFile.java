@@ -164,7 +164,7 @@ final class ConfigFile {
         if (value instanceof MappingNode && label.contains("=")) {
             throw invalid(
                     value.getStartMark(),
-                    key + " uses ':' after a name; expected '=' without spaces, in a list such as ['"
+                    key + " has a nested 'name: value' entry; expected 'name=value', in a list such as ['"
                             + label.replaceFirst("^\\[(\\w+=)]", "$1") + "']");
         }
         if (!(value instanceof ScalarNode scalar)) {

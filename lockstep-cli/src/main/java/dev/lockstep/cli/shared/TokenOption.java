@@ -13,7 +13,7 @@ public final class TokenOption {
     @Option(
             names = "--token-file",
             paramLabel = "FILE",
-            description = "Read the token that HTTP requests must present from this file. A token is required if"
+            description = "File containing the access token that HTTP clients must send. A token is required if"
                     + " other hosts can reach --listen. Default: the value of LOCKSTEP_TOKEN.",
             order = 41)
     private @Nullable Path file;

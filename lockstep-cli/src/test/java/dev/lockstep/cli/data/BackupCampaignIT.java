@@ -277,7 +277,7 @@ class BackupCampaignIT {
             Run run = restore(target, "--until", Long.toString(second));
             if (run.code() != 0) {
                 assertThat(run.err())
-                        .containsAnyOf("in a gap", "recorded too late")
+                        .containsAnyOf("in a gap", "recording was delayed")
                         .contains("the nearest earlier one", "the nearest later one");
                 if (run.err().contains("in a gap")) {
                     inGaps++;

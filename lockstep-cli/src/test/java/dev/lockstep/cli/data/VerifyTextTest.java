@@ -87,7 +87,7 @@ class VerifyTextTest {
         assertThat(out.toString())
                 .startsWith("DIFFERENT: ")
                 .contains(
-                        "\nCut-over aborted: do not switch to the target. The source accepts writes (paused for 1.5s)."
+                        "\nCut-over aborted: do not switch to the target. The source accepts writes again after a pause of 1.5s."
                                 + " The sync keeps running.");
     }
 

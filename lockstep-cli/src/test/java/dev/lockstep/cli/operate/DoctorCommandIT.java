@@ -70,7 +70,7 @@ class DoctorCommandIT {
                     .contains("neither RDB snapshots nor an AOF", "# redis-cli", "appendonly yes && until")
                     .doesNotContain("no-fence", "eval");
             assertThat(Run.of("doctor", "--explain", "one-host", pair.uri()).out())
-                    .contains("No finding has this code");
+                    .contains("No findings for this check");
 
             String script = Run.of("doctor", "--fix-script", pair.uri()).out();
             assertThat(script)

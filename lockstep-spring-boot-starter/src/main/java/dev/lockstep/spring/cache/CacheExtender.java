@@ -203,8 +203,9 @@ final class CacheExtender {
                 () -> features.addLimitation(
                         property,
                         cache.getName(),
-                        "its custom RedisCacheWriter does more than a plain GET on reads. Set key prefixes and TTLs in"
-                                + " the RedisCacheConfiguration instead"));
+                        "its custom RedisCacheWriter changes keys or sends extra commands on reads, so Lockstep passes"
+                                + " calls straight to that writer. Remove the custom writer, and set key prefixes and"
+                                + " TTLs in the RedisCacheConfiguration"));
     }
 
     private RedisCache createDatabaseCache(

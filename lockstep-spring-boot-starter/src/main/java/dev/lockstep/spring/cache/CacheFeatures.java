@@ -144,15 +144,15 @@ final class CacheFeatures implements AutoCloseable {
     /** Records that a cache does not get what a property asks for. Warns once for each property. */
     void addLimitation(String property, String cache, String reason) {
         if (!limitations.containsKey(property)
-                && limitations.putIfAbsent(property, "for the cache " + cache + ", " + reason) == null) {
-            log.warn("{} has no effect on the cache {}: {}", property, cache, reason);
+                && limitations.putIfAbsent(property, "for the cache '" + cache + "', " + reason) == null) {
+            log.warn("{} has no effect on the cache '{}': {}", property, cache, reason);
         }
     }
 
     /** Records that a property works, but may do less than the user expects. Warns once for each property. */
     void addCaveat(String property, String cache, String text) {
-        if (caveats.putIfAbsent(property, "the cache " + cache + " " + text) == null) {
-            log.warn("{}: the cache {} {}", property, cache, text);
+        if (caveats.putIfAbsent(property, "the cache '" + cache + "' " + text) == null) {
+            log.warn("{}: the cache '{}' {}", property, cache, text);
         }
     }
 

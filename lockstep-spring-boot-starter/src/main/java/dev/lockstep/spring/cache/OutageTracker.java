@@ -293,7 +293,7 @@ final class OutageTracker implements AutoCloseable {
             } catch (RuntimeException e) {
                 throwUnlessTolerated(e);
                 log.warn(
-                        "Cannot clear the cache {} yet; bypassing Redis and loading values from their source until it"
+                        "Cannot clear the cache '{}' yet; bypassing Redis and loading values from their source until it"
                                 + " is cleared. Cause: {}",
                         scope.cache().getName(),
                         reasonOf(e));

@@ -51,7 +51,7 @@ final class PendingClears implements AutoCloseable {
 
     static RuntimeException capacityExceeded(CacheScope scope) {
         return new RedisConnectionFailureException(
-                "Cannot update the cache " + scope.cache().getName() + " while Redis is unavailable: the"
+                "Cannot update the cache '" + scope.cache().getName() + "' while Redis is unavailable: the"
                         + " limit of " + MAX_SCOPES
                         + " deferred cache clears has been reached. Retry when Redis is available again");
     }
@@ -84,7 +84,7 @@ final class PendingClears implements AutoCloseable {
             requestCounts.remove(scope.cache());
             warned.remove(scope.cache());
             log.info(
-                    "Caches are using Redis again: the deferred clear of the cache {} has completed",
+                    "Caches are using Redis again: the deferred clear of the cache '{}' has completed",
                     scope.cache().getName());
         } else {
             Map.Entry<CacheScope, Long> next = pending.entrySet().iterator().next();
@@ -169,7 +169,7 @@ final class PendingClears implements AutoCloseable {
             boolean outage = OutageTracker.isOutage(failure);
             if (!outage && !closed && factory.isRunning() && warned.add(scope.cache())) {
                 log.warn(
-                        "Cannot clear the cache {}: {}. This process bypasses the cache and keeps retrying",
+                        "Cannot clear the cache '{}': {}. This process bypasses the cache and keeps retrying",
                         scope.cache().getName(),
                         NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
             }

@@ -269,7 +269,7 @@ class AutoFollowIT {
         assertThatThrownBy(() -> start("lockstep.follow.tables=products"))
                 .hasMessageContainingAll("follow=auto", "lockstep.follow.tables", "products");
         assertThatThrownBy(() -> start("lockstep.cache.prices.follow=auto, product(id)"))
-                .hasMessageContaining("auto alone");
+                .hasMessageContaining("the single word 'auto'");
     }
 
     @Test
@@ -307,7 +307,7 @@ class AutoFollowIT {
                 LogLines log = new LogLines("dev.lockstep.spring")) {
             shop.getBean(Codes.class).issue("ann");
             assertThat(String.join("\n", log.lines()))
-                    .contains("A @CachePut value was not stored in the cache codes", remedy);
+                    .contains("A @CachePut value was not stored in the cache 'codes'", remedy);
         }
         try (ConfigurableApplicationContext shop = start(Codes.class, all, remedy)) {
             shop.getBean(Codes.class).issue("ann");

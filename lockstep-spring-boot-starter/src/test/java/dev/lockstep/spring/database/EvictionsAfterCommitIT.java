@@ -159,8 +159,8 @@ class EvictionsAfterCommitIT {
             shop.getBean(Catalog.class).changed(1);
 
             assertThat(cache.get(1)).isNull();
-            assertThat(log.hasLineWith("cache c ", "waits")).isTrue();
-            assertThat(log.hasLineWith("cache c ", "in a loop without a transaction"))
+            assertThat(log.hasLineWith("cache 'c' ", "waits")).isTrue();
+            assertThat(log.hasLineWith("cache 'c' ", "in a loop without a transaction"))
                     .isFalse();
         }
     }

@@ -311,7 +311,7 @@ class JpaCacheIT {
                 others.price(id);
                 assertThat(LockstepHealth.of(other).details().get("cache jpa")).contains("JPA entity", "projection");
                 assertThat(log.lines())
-                        .filteredOn(line -> line.contains("cache jpa has a low hit rate"))
+                        .filteredOn(line -> line.contains("cache 'jpa' has a low hit rate"))
                         .hasSize(1);
 
                 String query = "select p.price from product p where p.id = " + id;
@@ -410,7 +410,7 @@ class JpaCacheIT {
 
                 assertThat(products.price(id)).isEqualTo(price);
             }
-            assertThat(log.hasLineWith("cache jpa was changed outside")).isFalse();
+            assertThat(log.hasLineWith("cache 'jpa' is evicted only after")).isFalse();
         } finally {
             Listener.changed = product -> {};
         }

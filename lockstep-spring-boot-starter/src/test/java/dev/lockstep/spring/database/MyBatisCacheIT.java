@@ -115,7 +115,7 @@ class MyBatisCacheIT {
                     .isNotSameAs(shop.getBean(DataSource.class));
 
             Cache cache = Shop.cache(shop, "undone");
-            Predicate<String> isLate = line -> line.startsWith("The cache undone was changed outside");
+            Predicate<String> isLate = line -> line.startsWith("An entry of the cache 'undone' is evicted only after");
             new TransactionTemplate(shop.getBean(PlatformTransactionManager.class)).executeWithoutResult(status -> {
                 cache.evict(1);
                 status.setRollbackOnly();

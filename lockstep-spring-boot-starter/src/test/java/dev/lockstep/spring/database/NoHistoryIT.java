@@ -49,7 +49,8 @@ class NoHistoryIT {
                     .untilAsserted(() -> assertThatThrownBy(() ->
                                     start(endpoint, database, "never-older").close())
                             .hasStackTraceContaining(
-                                    "lockstep.cache.prices.database=never-older: Cannot create a never-older cache"));
+                                    "lockstep.cache.prices.database=never-older: Cannot create a cache with the"
+                                            + " consistency level never-older"));
         }
     }
 

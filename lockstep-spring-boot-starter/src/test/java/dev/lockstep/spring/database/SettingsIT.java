@@ -300,7 +300,7 @@ class SettingsIT {
                         properties[0],
                         properties[2],
                         "lockstep.cache.prices.data-source=third"))
-                .hasMessageContaining("There is no DataSource third")
+                .hasMessageContaining("There is no DataSource 'third'")
                 .hasMessageContaining("lockstep.cache.prices.data-source=first or second");
         try (ConfigurableApplicationContext shop = Shop.start(redis, "", TwoDatabases.class, properties)) {
             Shop.Prices prices = shop.getBean(Shop.Prices.class);

@@ -76,19 +76,18 @@ final class ConvergencePolicy {
      */
     String failureMessage(ComparisonRound last, Duration took, boolean overflowed) {
         String summary = "Keys change faster than they can be compared, so the cut-over was cancelled."
-                + " The last round of "
-                + CountText.of(last.keyCount(), "key") + " took " + took.toMillis() + " ms"
-                + (overflowed ? ", and the queue of changed keys did not fit into memory" : "")
-                + "; expected at most " + maxRound.toMillis() + " ms. ";
+                + " Comparing the last " + CountText.of(last.keyCount(), "changed key") + " took " + took.toMillis()
+                + " ms; expected at most " + maxRound.toMillis() + " ms. "
+                + (overflowed ? "The queue of changed keys did not fit into memory. " : "");
         String advice;
         if (overflowed) {
             advice = "Increase the Java heap (-Xmx), try again when the application changes fewer keys";
         } else if (last.isMostlyLargeKeys()) {
-            advice = "Stop the writes to these keys during the cut-over, split them into smaller keys";
+            advice = "Stop the writes to the large keys during the cut-over, split them into smaller keys";
         } else {
             advice = "Try again when the application changes fewer keys";
         }
-        return summary + describeLargeKeys(last) + "Writes were not paused, and the copy is unchanged. " + advice
+        return summary + describeLargeKeys(last) + "Writes were not paused, and the sync is unaffected. " + advice
                 + ", or add --compare-paused to compare everything while writes are paused";
     }
 

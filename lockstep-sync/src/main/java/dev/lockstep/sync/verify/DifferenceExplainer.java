@@ -142,7 +142,7 @@ final class DifferenceExplainer {
         appendCount(text, comparison.missing(), noun, "is missing in the target", "are missing in the target");
         appendCount(text, comparison.extra(), noun, "is only in the target", "are only in the target");
         if (text.length() == 0) {
-            return "differed earlier, but equal now";
+            return "differed during the comparison, but was equal when read again for this report";
         }
         return (isTruncated ? "at least " : "") + text;
     }
@@ -167,7 +167,9 @@ final class DifferenceExplainer {
                 differing.add(field);
             }
         }
-        return differing.length() == 0 ? "differed earlier, but equal now" : "different " + differing;
+        return differing.length() == 0
+                ? "differed during the comparison, but was equal when read again for this report"
+                : "different " + differing;
     }
 
     /**

@@ -280,7 +280,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
                 dirtyKeys.hasOverflowed() ? "more keys changed than fit into memory" : dirtyKeys.trackingLostReason();
         if (lostReason != null) {
             throw new SyncException("The cut-over failed, because key changes could not be tracked: " + lostReason
-                    + ". The source accepts writes again, and the copy is unchanged; start the cut-over again");
+                    + ". The source accepts writes again, and the sync is unaffected; start the cut-over again");
         }
         lastResult = run.result(BackgroundTasks.join(functions));
         return lastResult.verdict() == VerifyResult.Verdict.EQUAL;

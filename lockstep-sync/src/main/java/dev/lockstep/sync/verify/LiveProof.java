@@ -74,7 +74,7 @@ record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implem
         } catch (RetryLaterException e) {
             throw new SyncException(
                     "Cannot enable change tracking on the target: " + e.getMessage()
-                            + ". Writes were not paused, and the copy is unchanged; start the cut-over again",
+                            + ". Writes were not paused, and the sync is unaffected; start the cut-over again",
                     e);
         } finally {
             if (!listening) {

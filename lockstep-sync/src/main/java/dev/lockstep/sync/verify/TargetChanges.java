@@ -91,7 +91,7 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
         CompletableFuture<Void> fences =
                 CompletableFuture.allOf(feeds.stream().map(ChangeFeed::fence).toArray(CompletableFuture<?>[]::new));
         if (!new SideInspector(target).callCounts(untrackedCommands).equals(initialCallCounts)) {
-            dirtyKeys.markTrackingLost("a client called SWAPDB, XREADGROUP or XAUTOCLAIM at the target");
+            dirtyKeys.markTrackingLost("a client ran SWAPDB, XREADGROUP or XAUTOCLAIM on the target");
         }
         try {
             fences.get(target.retryTimeout().toNanos(), TimeUnit.NANOSECONDS);

@@ -139,7 +139,7 @@ public final class Verify {
         if (!settings().databasesOfUris().isEmpty()) {
             throw new IllegalArgumentException("Keys cannot be mapped when the URIs specify databases ("
                     + source.database() + " and " + target.database()
-                    + "); remove these from the URIs, and use --databases and --map-database");
+                    + "); remove the database numbers from the URIs, and use --databases and --map-database");
         }
         mapping = other;
         return this;

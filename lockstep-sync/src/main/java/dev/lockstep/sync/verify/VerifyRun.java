@@ -438,8 +438,8 @@ final class VerifyRun implements AutoCloseable {
     private void warnOfMissedSlots(Side side, BitSet overlooked) {
         if (!overlooked.isEmpty()) {
             coverageWarnings.add("slots of the " + side.name()
-                    + " were still being migrated when the comparison ended, so keys in them may have been"
-                    + " missed: " + KeyScan.formatSlots(overlooked));
+                    + " were still being migrated when the comparison ended, so keys in them may have been missed."
+                    + " Affected slots: " + KeyScan.formatSlots(overlooked));
         }
     }
 

@@ -53,9 +53,9 @@ class ConvergencePolicyTest {
         add(round, "ranking", "zset", 2_000_000, 200 << 20);
         assertThat(new ConvergencePolicy().failureMessage(round, Duration.ofSeconds(5), false))
                 .contains(
-                        "The last round of 2 keys took 5000 ms; expected at most 2000 ms",
+                        "Comparing the last 2 changed keys took 5000 ms; expected at most 2000 ms",
                         "key 'ranking' (database 0), a sorted set of 2,000,000 elements.",
-                        "Stop the writes to these keys")
+                        "Stop the writes to the large keys")
                 .doesNotContain("session", "fewer keys");
         assertThat(ConvergencePolicy.warning(round, Duration.ofSeconds(5))).contains("took 5000 ms", "'ranking'");
     }

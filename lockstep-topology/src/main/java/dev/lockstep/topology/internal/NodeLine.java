@@ -38,7 +38,8 @@ public record NodeLine(
     public record Range(int first, int last) {
         public Range {
             if (first < 0 || last >= KeySlot.COUNT || first > last) {
-                throw new IllegalArgumentException("Slot range " + first + "-" + last + " is not within 0-16383");
+                throw new IllegalArgumentException(
+                        "Invalid slot range " + first + "-" + last + ": expected an ascending range within 0-16383");
             }
         }
 

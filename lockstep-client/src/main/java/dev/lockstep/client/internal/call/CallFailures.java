@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 public final class CallFailures {
 
     private static final String BLOCKED_LOOP_HINT =
-            "Unless this JVM is overloaded or was paused, a callback of an asynchronous or reactive call"
-                    + " is blocking the I/O thread. Move the blocking code to another thread with thenApplyAsync"
+            "Either this JVM is overloaded or was paused, or an asynchronous or reactive callback"
+                    + " is blocking the I/O thread. Move any blocking code to another thread with thenApplyAsync"
                     + " or publishOn(Schedulers.boundedElastic())";
 
     private CallFailures() {}
@@ -107,8 +107,8 @@ public final class CallFailures {
 
     /** For a call that a proxy may have passed on to a server that did not answer. */
     public static RedisException unansweredBehindProxy(Call call, NodeAddress proxy, String error) {
-        String description = call.name() + " was sent to " + proxy
-                + ", but the server behind that proxy did not respond (" + error + ")";
+        String description = call.name() + " was sent to the proxy " + proxy
+                + ", but its backend server did not respond (" + error + ")";
         return call.traits.isRead()
                 ? new RedisCommandTimeoutException(description
                         + ", although other commands succeed. The command is too slow, or that server is down")

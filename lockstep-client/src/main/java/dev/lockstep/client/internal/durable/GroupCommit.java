@@ -281,7 +281,7 @@ public final class GroupCommit {
         if (!lacking.isEmpty()) {
             text.append("; ").append(joined(lacking));
         } else if (holders.isEmpty()) {
-            text.append(", as there are no replicas that could be promoted");
+            text.append("; the shard has no replicas that could be promoted");
         }
         if (!unpromotable.isEmpty()) {
             text.append("; replicas that cannot be promoted do not count: ").append(joined(unpromotable));

@@ -145,8 +145,8 @@ final class KeyRepair {
                         RepairPolicy.INVALIDATE);
             } else {
                 log.warn(
-                        "Shard {}: cannot delete the keys of lost writes ({} in total) from {}, so they may have"
-                                + " stale values: {}",
+                        "Shard {}: cannot delete the keys affected by lost writes ({} in total) from {}. They may"
+                                + " hold stale values. Cause: {}",
                         shard.name(),
                         keys.size(),
                         link,

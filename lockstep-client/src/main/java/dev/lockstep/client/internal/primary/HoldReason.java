@@ -30,7 +30,7 @@ final class HoldReason {
         }
         String subject = "the primary of " + name + " (" + primary + ")";
         if (isolated) {
-            return "holdWhenIsolated is set, and neither sentinels nor replicas confirmed " + subject;
+            return subject + " may have been cut off from its sentinels and replicas, and holdWhenIsolated is set";
         }
         return switch (state) {
             case OPEN -> subject + " was busy";

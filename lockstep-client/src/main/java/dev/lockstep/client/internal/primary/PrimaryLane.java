@@ -296,8 +296,8 @@ public final class PrimaryLane {
 
     /** Fails the held retries of writes, because the connection that carried their first attempt could not be fenced. */
     private void failRepeatedWrites() {
-        String when = "before its connection was lost. A safe retry requires CLIENT KILL of that connection, which the"
-                + " server does not allow";
+        String when = "before its connection was lost. Lockstep cannot retry it safely, because the server does not"
+                + " allow CLIENT KILL of the old connection";
         removeHeld(call -> call.retries().maybeApplied()).forEach(call -> call.abort(when, ""));
     }
 

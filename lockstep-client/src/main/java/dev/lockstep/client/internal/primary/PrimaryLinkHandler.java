@@ -323,7 +323,7 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
             refusalLogged = true;
             log.warn(
                     "{} does not report its replication offset ({}). All reads go to the primary, and every failover"
-                            + " is reported as a rollback. If this is a permission error, grant the user +info",
+                            + " is assumed to have lost writes. If this is a permission error, grant the user +info",
                     attempt.link,
                     attempt.error());
         }

@@ -56,8 +56,8 @@ record RecoveredCalls(List<Call> toRetry, List<Call> outcomeUnknown, boolean nee
     }
 
     private static RedisException closedByProxyException(Call call, Attempt attempt) {
-        return new RefusedException(call.name() + " was sent to " + attempt.link.address + " " + MAX_PROXY_DISCONNECTS
-                + " times, and each time the endpoint closed the connection. Some proxies do this on"
-                + " unsupported commands");
+        return new RefusedException(call.name() + " was sent " + MAX_PROXY_DISCONNECTS + " times, and each time "
+                + attempt.link.address + " closed the connection. The endpoint may be a proxy that does not support"
+                + " this command");
     }
 }

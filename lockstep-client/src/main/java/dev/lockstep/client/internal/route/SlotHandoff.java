@@ -164,7 +164,7 @@ final class SlotHandoff implements CallDestination {
 
     @Override
     public String waitReason() {
-        return "slot " + slot + " was unavailable (last update: " + reason + ")"
+        return "slot " + slot + " was unavailable (last routing change: " + reason + ")"
                 + routes.environment.discoveryErrorSuffix();
     }
 

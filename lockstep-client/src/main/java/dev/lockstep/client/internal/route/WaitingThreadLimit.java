@@ -55,7 +55,7 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
         this.routes = routes;
         this.maxThreads = maxThreads;
         this.sharedByShards = sharedByShards;
-        this.reason = "before the limit of waiting threads was reached (maxWaitingThreads is " + maxThreads + ")";
+        this.reason = "and was aborted because too many threads were waiting (maxWaitingThreads is " + maxThreads + ")";
     }
 
     /**

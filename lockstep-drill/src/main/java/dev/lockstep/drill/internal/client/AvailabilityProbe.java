@@ -308,7 +308,7 @@ final class AvailabilityProbe implements FaultObserver, AutoCloseable {
                     failure = e.getClass().getSimpleName();
                 }
                 reads.add(new ProbedOutage.Read(
-                        "of the " + key + " key via " + viewName,
+                        (expected == null ? "of a nonexistent key via " : "of an existing key via ") + viewName,
                         invokedNanos,
                         servers.nowNanos(),
                         failure,

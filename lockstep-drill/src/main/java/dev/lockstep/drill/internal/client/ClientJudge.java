@@ -149,8 +149,8 @@ final class ClientJudge {
             inconclusiveReasons.add("Cannot check replica reads: no read was served by a replica, although one was up");
         }
         for (Map.Entry<Key.Type, Long> missing : countUnreadableKeys(history).entrySet()) {
-            inconclusiveReasons.add(Formats.count(missing.getValue(), "key") + " (" + missing.getKey()
-                    + ") could not be read for the final check");
+            inconclusiveReasons.add(Formats.count(missing.getValue(), "key") + " of type " + missing.getKey()
+                    + " could not be read for the final check");
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

@@ -55,8 +55,10 @@ final class LockstepAdapter implements ClientAdapter {
     static final Duration NEAR_CACHE_LEASE = Duration.ofMillis(500);
 
     /** Too small for all keys, so that values are also evicted. */
+    private static final int NEAR_CACHE_ENTRIES = 40;
+
     private static final NearCacheSpec NEAR_CACHE_SPEC =
-            NearCacheSpec.entries(40).lease(NEAR_CACHE_LEASE);
+            NearCacheSpec.entries(NEAR_CACHE_ENTRIES).lease(NEAR_CACHE_LEASE);
 
     private final String name;
     private final Context context;
@@ -144,12 +146,14 @@ final class LockstepAdapter implements ClientAdapter {
         }
         return List.of(
                 timeout,
-                "onRollback FAIL in every fourth session, REPORT in the others",
+                "every fourth session sets onRollback to FAIL; the other sessions use REPORT",
                 "every 200th call serializes its session to a token and resumes from it",
                 usesDurableWrites()
-                        ? "every 50th call waits for " + ALL_REPLICAS + ", another one for " + ONE_REPLICA
+                        ? "1 in 50 calls is a write with durability " + ALL_REPLICAS + ", and 1 in 50 is a write with"
+                                + " durability " + ONE_REPLICA
                         : "writes do not wait for replicas",
-                "every 10th read uses the near cache " + NEAR_CACHE_SPEC);
+                "every 10th read uses a near cache of " + NEAR_CACHE_ENTRIES + " entries, which serves hits for up"
+                        + " to " + Formats.duration(NEAR_CACHE_LEASE) + " after the last reply from the primary");
     }
 
     /**

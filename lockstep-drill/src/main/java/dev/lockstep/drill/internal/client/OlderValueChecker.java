@@ -45,7 +45,7 @@ final class OlderValueChecker implements Checker {
             if (missedWrite != null) {
                 violations.add(violation(
                         missedWrite.returnedNanos(),
-                        "After the last call, the primary held " + finalValues[0] + " in " + key.name(),
+                        "After the last call, key " + key.name() + " had value " + finalValues[0] + " on the primary",
                         missedWrite));
             }
         }
@@ -56,7 +56,7 @@ final class OlderValueChecker implements Checker {
         return new Violation(
                 Anomaly.OLDER_VALUE_RETURNED,
                 atNanos,
-                observation + ", although " + missedWrite.value() + " was confirmed at "
+                observation + ", although the write of value " + missedWrite.value() + " was confirmed at "
                         + Formats.timestamp(missedWrite.returnedNanos())
                         + " and no failover could have lost that write");
     }

@@ -41,14 +41,14 @@ record RecordedCall(
             case READ_PRIMARY -> " from the primary";
             case READ_REPLICA -> " via replica()";
             case READ_SESSION -> " via session()";
-            case READ_BOUNDED -> " with a staleness bound of " + actor.boundNanos() / 1_000_000 + " ms";
+            case READ_BOUNDED -> " with a maximum staleness of " + actor.boundNanos() / 1_000_000 + " ms";
             case READ_NEAR -> " from the near cache";
             case READ_NEAR_BOUNDED ->
-                " from the near cache with a staleness bound of " + actor.boundNanos() / 1_000_000 + " ms";
+                " from the near cache with a maximum staleness of " + actor.boundNanos() / 1_000_000 + " ms";
             default -> "";
         };
-        String valueText = value == 0 ? "nothing" : String.valueOf(value);
-        return actor.label() + " read " + valueText + route + " in " + key.name() + " at "
+        String valueText = value == 0 ? "no value" : "value " + value;
+        return actor.label() + " read " + valueText + " for key " + key.name() + route + " at "
                 + Formats.timestamp(returnedNanos);
     }
 }

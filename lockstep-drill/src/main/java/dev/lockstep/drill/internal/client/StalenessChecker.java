@@ -36,7 +36,8 @@ final class StalenessChecker implements Checker {
                 violations.add(new Violation(
                         anomaly,
                         read.returnedNanos(),
-                        read.describe(history.key(read)) + ", although " + missedWrite.value() + " was confirmed "
+                        read.describe(history.key(read)) + ", although the write of value " + missedWrite.value()
+                                + " was confirmed "
                                 + (read.invokedNanos() - missedWrite.returnedNanos()) / 1_000_000
                                 + " ms before the read started"));
             }

@@ -37,7 +37,8 @@ final class UnwrittenValueChecker implements Checker {
                 if (reason != null) {
                     violations.add(violation(
                             writes.lastReturnNanos,
-                            "After the last call, the primary held " + value + " in " + key.name() + reason));
+                            "After the last call, key " + key.name() + " contained value " + value + " on the primary"
+                                    + reason));
                 }
             }
         }
@@ -72,10 +73,10 @@ final class UnwrittenValueChecker implements Checker {
             }
             RecordedCall write = writesByKeyAndValue.getOrDefault(key, Map.of()).get(value);
             if (write == null || write.invokedNanos() > atNanos) {
-                return ", which was never written";
+                return ", but that value was never written";
             }
             return write.outcome().kind() == CallOutcome.Kind.NOT_APPLIED
-                    ? ", although the client had reported that write as not applied ("
+                    ? ", although the client had reported the write of that value as not applied ("
                             + write.outcome().failure() + ")"
                     : null;
         }

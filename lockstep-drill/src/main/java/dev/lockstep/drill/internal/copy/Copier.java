@@ -135,7 +135,7 @@ final class Copier implements AutoCloseable {
             writer.flush(); // stays open, because the copier ends when its input does
             Daemons.start("drill-copier", () -> readOutput(child));
         } catch (IOException e) {
-            throw new UncheckedIOException("Cannot start the sync process", e);
+            throw new UncheckedIOException("Cannot start the sync process: " + e.getMessage(), e);
         }
     }
 
@@ -264,7 +264,7 @@ final class Copier implements AutoCloseable {
             }
             return () -> thaw(shell);
         } catch (IOException e) {
-            throw new UncheckedIOException("Cannot pause the sync process", e);
+            throw new UncheckedIOException("Cannot pause the sync process: " + e.getMessage(), e);
         }
     }
 
@@ -272,7 +272,7 @@ final class Copier implements AutoCloseable {
         try {
             shell.getOutputStream().close();
         } catch (IOException e) {
-            throw new UncheckedIOException("Cannot resume the sync process", e);
+            throw new UncheckedIOException("Cannot resume the sync process: " + e.getMessage(), e);
         }
         shell.onExit().join();
         synchronized (this) {

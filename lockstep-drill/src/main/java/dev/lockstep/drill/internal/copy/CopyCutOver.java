@@ -175,7 +175,8 @@ final class CopyCutOver {
         CopyWriter writer = source.writer();
         if (stopRequestedAtNanos.isDone() && !waiter.tryAwait(writer::hasPolled, EXIT_TIMEOUT)) {
             verifier.markInconclusive(
-                    "the source did not respond to any poll of the test consumer during the cut-over");
+                    "the cut-over could not be tested with a polling consumer: the source did not respond to any of"
+                            + " the drill's polls");
         }
         writer.abort();
         writer.close();

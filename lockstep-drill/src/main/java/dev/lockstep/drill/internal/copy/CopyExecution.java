@@ -140,7 +140,7 @@ public final class CopyExecution implements AutoCloseable {
                 deleteRecursively(folder);
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("Cannot create the spool directory for the sync process", e);
+            throw new UncheckedIOException("Cannot create the spool directory for the sync process: " + e, e);
         } finally {
             targetStartup.thenAccept(CopySide::close);
         }

@@ -100,7 +100,7 @@ final class CacheChecker {
             if (missed != null && isStale(read, missed.version())) {
                 violations.add(new Occurrence(
                         read.returnedNanos(),
-                        "Row " + read.row() + ": a read from " + Formats.timestamp(read.invokedNanos()) + " to "
+                        "Row " + read.row() + ": a read between " + Formats.timestamp(read.invokedNanos()) + " and "
                                 + Formats.timestamp(read.returnedNanos()) + " returned " + read.version() + "; "
                                 + missed.version() + " "
                                 + describeCommit(missed) + explanation(read)));

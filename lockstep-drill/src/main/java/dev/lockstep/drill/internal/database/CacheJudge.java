@@ -181,7 +181,7 @@ final class CacheJudge {
                 .collect(Collectors.toCollection(ArrayList::new));
         if (conditions.stuckWriters() > 0) {
             invalidReasons.add(Formats.count(conditions.stuckWriters(), "writer")
-                    + " did not recover from a fault in the time that each writer without a cache completed "
+                    + " did not recover from a fault, although every baseline writer (no cache) had since completed "
                     + WriterRecovery.TIMEOUT_TRANSACTIONS
                     + " transactions");
         }
@@ -193,7 +193,8 @@ final class CacheJudge {
             inconclusiveReasons.add(conditions.inconclusiveReason());
         }
         if (conditions.failovers() == 0) {
-            inconclusiveReasons.add("No failover occurred, so the drill could not check whether deleted keys reappear");
+            inconclusiveReasons.add("No failover occurred, so the drill could not check whether invalidated cache"
+                    + " entries reappear after one");
         }
         for (FaultWindow fault : conditions.faults()) {
             long readsDuringFault = history.reads().stream()

@@ -104,7 +104,7 @@ record CacheUnderTest(
                         EVICT,
                         Promise.SINCE_COMMIT,
                         List.of(
-                                "GET; on a miss, load and SETEX",
+                                "GET; on a miss, query the database and SETEX the result",
                                 "DEL after the commit, retried until it succeeds",
                                 lettuceDescription()),
                         setup -> new CacheAsideAdapter(setup, false)),
@@ -112,7 +112,7 @@ record CacheUnderTest(
                         DELETE_TWICE,
                         Promise.SINCE_COMMIT,
                         List.of(
-                                "GET; on a miss, load and SETEX",
+                                "GET; on a miss, query the database and SETEX the result",
                                 "DEL before the commit, after it, and again " + CacheAsideAdapter.DELAYED_DELETE_MILLIS
                                         + " ms later, each retried until it succeeds",
                                 lettuceDescription()),

@@ -83,7 +83,7 @@ public final class DatabaseFaultTable {
                 });
             case CUT_FOLLOWERS ->
                 new Row(
-                        "disconnected from the database's change log, as were all others",
+                        "disconnected from the database's change log (along with all other processes)",
                         Target.POD,
                         (context, pod) -> cut(context.database().logRoutes()));
         };

@@ -68,21 +68,22 @@ final class DatabaseWorkload {
     static List<String> description() {
         return List.of(
                 ItemTable.ROW_COUNT + " rows per cache; half of all reads and writes go to " + HOT_ROWS + " hot rows",
-                PODS + " application processes (JVMs); in each, every cache has its own client, " + READERS
-                        + " readers and " + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
-                "the same writers also run without a cache; writers retry failed transactions",
-                READS_PER_SECOND + " reads per second per reader; 1 in 20 fetches up to " + BULK_READ_ROWS
+                PODS + " application processes (JVMs); per process and cache: 1 Redis client, " + READERS
+                        + " reader threads, " + WRITERS + " writer threads and a HikariCP pool of " + CONNECTIONS
+                        + " connections",
+                "as a baseline, the write workload also runs without a cache; all writers retry failed transactions",
+                READS_PER_SECOND + " reads per second per reader; 1 in 20 reads fetches up to " + BULK_READ_ROWS
                         + " rows at once",
-                READ_BURST_FACTOR
-                        + " times as many reads and no writes in one process while the other is partitioned from Redis",
+                "while one application process is partitioned from Redis, the other stops writing and reads at "
+                        + READ_BURST_FACTOR + " times its normal rate",
                 TRANSACTIONS_PER_SECOND
                         + " transaction per second per writer, taking up to 8 ms (1 in 20 up to 150 ms);"
-                        + " 1 in 5 changes several rows, 1 in 50 changes " + LARGE_TRANSACTION_ROWS
-                        + ", 1 in 50 clears the whole cache",
-                "1 in 5 commits is delayed by up to 8 ms; 1 in 25 writers loses its connection before the commit,"
-                        + " and 1 in 25"
-                        + " crashes right after it",
-                "1 in 20 database queries after a cache miss is delayed by up to 30 ms, and 1 in " + LOADS_PER_SLOW_LOAD
+                        + " 1 in 5 transactions updates several rows, 1 in 50 updates " + LARGE_TRANSACTION_ROWS
+                        + " rows, and 1 in 50 clears the whole cache",
+                "1 in 5 commits is delayed by up to 8 ms; in 1 of 25 transactions the writer loses its connection"
+                        + " before the commit, and in 1 of 25 it crashes right after the commit",
+                "database queries on a cache miss are delayed at random: 1 in 20 by up to 30 ms, and 1 in "
+                        + LOADS_PER_SLOW_LOAD
                         + " by 1.1 to 2 s",
                 DELETIONS_PER_SECOND + " keys per second are deleted by another client",
                 "the workload continues for " + STEADY_STATE_DURATION.toSeconds()

@@ -88,7 +88,8 @@ final class LogFollowingAdapter extends ReadThroughAdapter {
                 .toList();
         return plans.stream().anyMatch(plan -> plan.contains("(id=#key)"))
                 ? null
-                : "Cannot verify follow=auto: no cache was invalidated row by row. Invalidation plans: "
+                : "Cannot verify follow=auto: no cache derived a per-row invalidation rule from its SQL queries."
+                        + " Derived rules: "
                         + (plans.isEmpty() ? "none" : String.join("; ", plans));
     }
 }

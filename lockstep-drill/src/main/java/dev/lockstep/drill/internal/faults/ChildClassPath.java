@@ -48,7 +48,7 @@ final class ChildClassPath {
                 }
             }
         } catch (IOException e) {
-            throw new UncheckedIOException("Cannot build the class path for a child process of the drill", e);
+            throw new UncheckedIOException("Cannot build the class path for a child process of the drill: " + e, e);
         }
         return String.join(File.pathSeparator, entries);
     }

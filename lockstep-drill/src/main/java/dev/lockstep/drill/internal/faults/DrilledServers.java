@@ -263,7 +263,8 @@ public final class DrilledServers implements AutoCloseable {
     /** The servers and their settings that are not defaults, one line each. */
     public List<String> description() {
         List<String> lines = new ArrayList<>(List.of(
-                deployment.serverVersion(), describeTopology() + ", each behind a proxy that injects network faults"));
+                deployment.serverVersion(),
+                describeTopology() + "; every server is behind a proxy that injects" + " network faults"));
         if (endpoints != null) {
             lines.add(endpoints.description());
         }

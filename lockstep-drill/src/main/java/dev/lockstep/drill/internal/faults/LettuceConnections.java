@@ -80,7 +80,8 @@ public record LettuceConnections(
                 uris.get(0).setLibraryName("");
                 uris.get(0).setLibraryVersion("");
                 settings.add(
-                        "RESP2 without CLIENT commands in the handshake, because the proxy closes the connection on them");
+                        "RESP2, with no CLIENT commands in the handshake, because those commands make the proxy close"
+                                + " the connection");
             }
             client.setOptions(options.build());
             List<RedisCommands<String, String>> connections = uris.stream()

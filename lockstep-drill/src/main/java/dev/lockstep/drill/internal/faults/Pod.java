@@ -62,7 +62,10 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
             taskStream = new ObjectOutputStream(process.input());
         } catch (IOException e) {
             process.close();
-            throw new UncheckedIOException("Cannot start an application process for the drill", e);
+            throw new UncheckedIOException(
+                    "Cannot start application process " + number + " of the drill: writing to its standard input"
+                            + " failed (" + e.getMessage() + "). See its output above",
+                    e);
         }
         Daemons.start("drill-pod" + number, this::readMessages);
     }
@@ -155,7 +158,9 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
             throw e.getCause() instanceof IllegalStateException cause ? cause : new IllegalStateException(e);
         } catch (TimeoutException e) {
             throw new IllegalStateException(
-                    "An application process did not reply within " + Formats.duration(TASK_TIMEOUT), e);
+                    "Timed out after " + Formats.duration(TASK_TIMEOUT) + " waiting for an application process to"
+                            + " respond to the drill. The process may be hung, or the machine overloaded",
+                    e);
         }
     }
 

@@ -97,7 +97,7 @@ final class SimulatedEndpoints implements AutoCloseable {
 
     String description() {
         return "clients connect only through a simulated \"" + model.id()
-                + "\" endpoint, which follows role changes after " + Formats.duration(LAG);
+                + "\" endpoint, which follows role changes with a delay of " + Formats.duration(LAG);
     }
 
     @Override

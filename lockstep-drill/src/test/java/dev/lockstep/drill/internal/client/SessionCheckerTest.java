@@ -194,6 +194,7 @@ class SessionCheckerTest {
         assertThat(findings.get(0).judged()).isEqualTo(1);
         assertThat(findings.get(0).violations().get(0).evidence())
                 .isEqualTo(
-                        "session 0 read 1 via replica() in r0 at 0.031 s, although session 0 had written 2 at 0.021 s");
+                        "session 0 read value 1 for key r0 via replica() at 0.031 s, although session 0 had written 2"
+                                + " at 0.021 s");
     }
 }

@@ -69,7 +69,7 @@ public final class OutputOnFailure implements TestExecutionListener {
         if (output != null && skippedCount > 0) {
             output.console()
                     .printf(
-                            "Skipped %d %s Linux (this is %s); the reports in target give the reasons%n",
+                            "Skipped %d %s Linux (this is %s); see the test reports in target/ for details%n",
                             skippedCount,
                             skippedCount == 1 ? "test or class that requires" : "tests or classes that require",
                             System.getProperty("os.name"));

@@ -113,7 +113,7 @@ public final class CacheFactory {
         // The Redis commands of readers. The last argument turns off the check of replication IDs, which only the gate
         // needs.
         RedisEntries entries =
-                new RedisEntries("the cache " + name, view.within(RedisEntries.READ_TIMEOUT), !neverOlder);
+                new RedisEntries("the cache '" + name + "'", view.within(RedisEntries.READ_TIMEOUT), !neverOlder);
         CacheConfig.FollowSpec followSpec = spec.followSpec();
         // Values are valid only while a generation token exists in Redis. If the cache follows the change log, the
         // token expires within the staleness bound, unless a follower extends it.
@@ -169,7 +169,8 @@ public final class CacheFactory {
                 });
         Invalidator invalidator = null;
         if (writerTransactions != null) {
-            RedisEntries writerEntries = new RedisEntries("the cache " + name, view.within(WRITE_TIMEOUT), false);
+            RedisEntries writerEntries =
+                    new RedisEntries("the cache '" + name + "'", view.within(WRITE_TIMEOUT), false);
             invalidator = new Invalidator(
                     writerTransactions,
                     keyspace,
@@ -258,7 +259,7 @@ public final class CacheFactory {
     private static <K, V> Loader<K, V> failingLoader(String name) {
         return (connection, key) -> {
             throw new IllegalStateException(
-                    "The cache " + name + " has no loader. Call lookUp(key) instead, and on a miss load the value and"
+                    "The cache '" + name + "' has no loader. Call lookUp(key) instead, and on a miss load the value and"
                             + " pass it to Lookup.fill");
         };
     }

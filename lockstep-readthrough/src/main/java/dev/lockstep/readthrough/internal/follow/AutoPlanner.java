@@ -73,7 +73,7 @@ final class AutoPlanner implements Planner {
 
     /** Spring's caches of one pattern share a name here, which would tell users nothing. */
     private String subjectOf(String method) {
-        return method.isEmpty() ? "cache " + cacheName : "cached method " + method;
+        return method.isEmpty() ? "cache '" + cacheName + "'" : "cached method " + method;
     }
 
     /** What is known about a method under one schema. */
@@ -125,7 +125,7 @@ final class AutoPlanner implements Planner {
             String tables = plan.describe(argumentCount, tokens);
             String bounded = "uses a short TTL"
                     + (problem == null
-                            ? " because another process cannot track its queries"
+                            ? " because another process cannot track the loader's queries"
                             : " because the" + " loader " + problem);
             if (!plan.terms().contains(Term.of(Dependency.BOUND))) {
                 return "follows " + tables;

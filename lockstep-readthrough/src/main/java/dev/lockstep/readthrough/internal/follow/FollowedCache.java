@@ -198,14 +198,19 @@ public final class FollowedCache {
         // Clears by a table(*) rule are routine, and are not logged. A missing proof and DDL are always logged, other
         // causes once.
         if (cause != ClearCause.TABLE && (count == 1 || cause == ClearCause.NO_PROOF || cause == ClearCause.DDL)) {
-            log.info("Cleared all entries of the cache {}; cause: {}", name(), lastClear);
+            String reason = switch (cause) {
+                case TRUNCATE -> "a table was truncated (" + detail + ")";
+                case CASCADE -> "a foreign key may have cascaded a change in " + detail + " to cached rows";
+                default -> detail;
+            };
+            log.info("Cleared the cache '{}' to prevent stale reads: {}", name(), reason);
         }
     }
 
     synchronized void onFollowing() {
         isFollower = true;
         if (lastFailure != null) {
-            log.info("Resumed reading the database change log for the cache {}", name());
+            log.info("Resumed reading the database change log for the cache '{}'", name());
         }
         lastFailure = null;
     }
@@ -215,8 +220,8 @@ public final class FollowedCache {
         isFollower = false;
         if (failure != null && !failure.equals(lastFailure)) {
             log.warn(
-                    "This process cannot follow the database change log for the cache {}. Unless another process does,"
-                            + " cached values expire after {} ms. {}",
+                    "This process cannot follow the database change log for the cache '{}'. Unless another process"
+                            + " does, cached values expire after {} ms. {}",
                     name(),
                     bound.toMillis(),
                     failure);
@@ -244,7 +249,7 @@ public final class FollowedCache {
             // The status key expires one generation TTL after the proof, so its remaining TTL gives the proof's time.
             provenAtNanos = queriedAtNanos - TimeUnit.MILLISECONDS.toNanos(generationTtlMillis() - millisLeft);
             if (!isProven) {
-                log.debug("A change log follower has caught up for the cache {}", name());
+                log.debug("A change log follower has caught up for the cache '{}'", name());
             }
             isProven = true;
         } else if (isProven && queriedAtNanos - provenAtNanos >= TimeUnit.MILLISECONDS.toNanos(generationTtlMillis())) {

@@ -112,7 +112,8 @@ public final class FollowerSupervisor {
                             ? existing.configDigest.equals(cache.configDigest)
                             : existing.name().equals(cache.name()))) {
                 if (!existing.configDigest.equals(cache.configDigest)) {
-                    throw new IllegalArgumentException("The cache " + cache.name() + " already follows "
+                    throw new IllegalArgumentException("The cache '" + cache.name() + "' already exists with the follow"
+                            + " rules "
                             + existing.rules + ". Use the same rules and maximum staleness, or a different cache name");
                 }
                 return existing;
@@ -135,11 +136,12 @@ public final class FollowerSupervisor {
 
     /** Checks that the change log is readable, that it belongs to the cache's database, and that Redis permits a follower's commands. */
     private void checkSetUp(FollowedCache cache) throws SQLException {
-        String errorPrefix = "The cache " + cache.name() + " cannot follow the database change log"
-                + (cache.isAuto() && !cache.rules.isEmpty() ? " for the tables in " + SettingNames.TABLES : "") + ". ";
+        String errorPrefix = "The cache '" + cache.name() + "' cannot follow the database change log"
+                + (cache.isAuto() && !cache.rules.isEmpty() ? " for the tables listed in " + SettingNames.TABLES : "")
+                + ". ";
         try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules), null)) {
             ChangeLog.CheckResult checked = probeLog.check(
-                    warning -> log.warn("The cache {} may have a low hit rate: {}", cache.name(), warning));
+                    warning -> log.warn("The cache '{}' may have a low hit rate: {}", cache.name(), warning));
             // The gate is the caches' state row. Reading it updates primaryServer(), the database server that the
             // caches use.
             dependencies.gate().readFresh();
@@ -181,8 +183,8 @@ public final class FollowerSupervisor {
     private static void warnOfUnfollowedTables(@Nullable String error, FollowedSchema schema) {
         if (error != null) {
             log.warn(
-                    "follow=auto cannot track some tables in {}, so values read from them get a short TTL instead of"
-                            + " invalidation. {}",
+                    "follow=auto cannot track some of the tables listed in {}, so values read from them get a short TTL"
+                            + " instead of invalidation. {}",
                     SettingNames.TABLES,
                     error);
         } else if (schema.relations().stream().allMatch(relation -> relation.table() == null)) {

@@ -221,7 +221,7 @@ public final class FollowerTokens implements Tokens {
         if (!isInDefaultNamespace(entry) && !entry.readsDefaultSchema && unproven != null) {
             tokens.add(unproven);
             warnings.warnOnce(
-                    "Values of the cache {} with a non-default key prefix get a short TTL instead of invalidation,"
+                    "Values of the cache '{}' with a non-default key prefix get a short TTL instead of invalidation,"
                             + " because the follow rules do not specify which schema they come from. Qualify the"
                             + " tables with a schema, as"
                             + " in public.product(id) or tenant_*.product(id)",
@@ -235,8 +235,8 @@ public final class FollowerTokens implements Tokens {
         for (KeyRule rule : table.rules) {
             if (applies.test(rule)) {
                 warnings.warnOnce(
-                        "The cache {} has keys under the prefix {} that do not match the follow rule {}. Any change to"
-                                + " the rule's table evicts all of these keys, which lowers the hit rate",
+                        "The cache '{}' has keys under the prefix {} that do not match the follow rule {}. Any change"
+                                + " to the rule's table evicts all of these keys, which lowers the hit rate",
                         root,
                         prefix,
                         rule.text);

@@ -48,7 +48,7 @@ public record GateFailures(DataSource gateSource, ChangeLogSettings settings, Ti
                     Map.of(cache, rules));
             return new DatabaseException(
                     failure.reason(),
-                    "The cache " + cache + " cannot follow the database change log. " + report,
+                    "The cache '" + cache + "' cannot follow the database change log. " + report,
                     failure);
         } catch (SQLException e) {
             failure.addSuppressed(e);

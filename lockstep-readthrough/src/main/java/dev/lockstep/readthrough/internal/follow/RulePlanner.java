@@ -189,8 +189,8 @@ final class RulePlanner implements Planner {
                             assumed.get(0).text(),
                             "reads rows not covered by the follow rule "
                                     + assumed.get(0).text()
-                                    + ", so any change to that table evicts all of its values. Use follow=auto, or"
-                                    + " filter by the rule's columns");
+                                    + ", so any change to that table evicts all values loaded this way. Use"
+                                    + " follow=auto, or filter the query by the rule's columns");
                 }
                 if (chosen.isEmpty() && isComplete && matchOf(fitting, table.get(0), executions) == KeyMatch.CONFIRMS) {
                     chosen = fitting;
@@ -226,8 +226,8 @@ final class RulePlanner implements Planner {
                         warn(
                                 read.table(),
                                 "reads " + read.table()
-                                        + ", which no follow rule covers. Changes to it may leave stale values in the"
-                                        + " cache. Add the rule "
+                                        + ", which no follow rule covers. Changes to that table may leave stale values"
+                                        + " in the cache. Add the rule "
                                         + read.table() + "(*), or use follow=auto");
                     }
                 }
@@ -263,7 +263,7 @@ final class RulePlanner implements Planner {
         private void warn(String subject, String text) {
             if (warned.size() < MAX_WARNINGS && warned.add(List.of(method, subject))) {
                 log.warn(
-                        "{} of the cache {} {}",
+                        "{} of the cache '{}' {}",
                         method.isEmpty() ? "The loader" : "The method " + method,
                         followed.name(),
                         text);

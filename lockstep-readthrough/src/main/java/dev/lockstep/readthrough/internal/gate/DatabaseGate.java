@@ -456,8 +456,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         if (unsupportedReason != null) {
             // Replies of such an endpoint carry no replication ID that matches the gate, so none is a hit.
             warnings.warnOnce(
-                    "Never-older caches are bypassed: every value is read from the database. {} Use the weaker"
-                            + " consistency level soon-equal, or an endpoint that reports its replication state.",
+                    "Caches with the consistency level never-older are bypassed: every value is read from the database."
+                            + " {} Use the weaker consistency level soon-equal, or an endpoint that reports its"
+                            + " replication state.",
                     Promise.describe(Map.of(Promise.DATABASE_CACHE, unsupportedReason)));
         }
         for (Shard shard : topology.shards()) {
@@ -495,8 +496,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             } catch (SQLException | RuntimeException e) {
                 if (!failed && !shutDown) {
                     log.warn(
-                            "Cannot read the table lockstep_gate; retrying. Until then, caches are bypassed unless"
-                                    + " stale-if-error is set. Cause: {}",
+                            "Cannot read the table lockstep_gate; retrying. Until it can be read, caches are bypassed"
+                                    + " unless stale-if-error is set. Cause: {}",
                             e.getMessage());
                     pollFaster(); // the pool may have more connections that are dead, or lead to a demoted primary
                 }

@@ -106,7 +106,7 @@ public final class MultiSchemaGate implements Gate {
                 return lockIds; // no writer on this server can hold them
             }
             warnings.warnOnce(
-                    "The cache {} is bypassed: it is shared with an application in the schema {}, whose write locks"
+                    "The cache '{}' is bypassed: it is shared with an application in the schema {}, whose write locks"
                             + " cannot be checked. Cause: {} If that application no longer runs, delete the key"
                             + " lockstep:cache:{}:schemas in Redis",
                     keyspace,
@@ -163,10 +163,10 @@ public final class MultiSchemaGate implements Gate {
     private void warnOfOtherSchemas(Set<String> otherSchemas) {
         if (!otherSchemas.isEmpty()) {
             warnings.warnOnce(
-                    "Several applications share the cache {}, but have their Lockstep tables in different schemas: {}"
+                    "Several applications share the cache '{}', but have their Lockstep tables in different schemas: {}"
                             + " and {}. They overwrite each other's values, and may return stale values from a near cache"
-                            + " or after a Redis failure. Point all of them at the same Lockstep tables with"
-                            + " CachedDatabase.of(redis, database, own), or rename the cache if they cache"
+                            + " or after a Redis failure. Point all of them at the same Lockstep tables (the DataSource"
+                            + " passed as the third argument of CachedDatabase.of), or rename the cache if they cache"
                             + " different data",
                     keyspace,
                     delegate.schema(),

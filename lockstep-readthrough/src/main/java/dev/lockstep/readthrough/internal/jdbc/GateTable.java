@@ -91,9 +91,9 @@ public final class GateTable {
                 && translated.isTableMissing())) {
             aliveTableDeniedIn = serverSession;
             warnings.warnOnce(
-                    "Cannot access the table lockstep_alive: {} Truncating it will therefore not reset the cache. Drop"
-                            + " that table, and reset the cache with: update lockstep_gate set state"
-                            + " = '', version = version + 1",
+                    "Cannot access the table lockstep_alive: {} Caching continues, but emptying that table no longer"
+                            + " resets the cache. Drop the table. To reset the cache in the future, run: update"
+                            + " lockstep_gate set state = '', version = version + 1",
                     SqlErrors.oneLineMessage(error));
         }
     }
@@ -182,7 +182,8 @@ public final class GateTable {
         if (query != null && start.isEmpty()) {
             throw new DatabaseException(
                     "The database server does not report its start time, so a crash would go undetected."
-                            + " Expected a result from: " + query + ". Use a soon-equal cache with this server.");
+                            + " Expected a result from: " + query + ". Use the weaker consistency level soon-equal with"
+                            + " this server.");
         }
         return Digest.of(server + " " + start);
     }

@@ -44,8 +44,8 @@ public final class IsolationChecks {
         if (!readsLatestCommitted(connection)) {
             throw new DatabaseException("This connection's isolation level is " + isolationName(connection)
                     + ", so it may read stale or uncommitted data. Cached values must be loaded at READ COMMITTED, or"
-                    + " at a higher isolation level in autocommit mode. Load on such a connection, or do not cache"
-                    + " this value.");
+                    + " at a higher isolation level in autocommit mode. Change the connection's settings, or do not"
+                    + " cache this value.");
         }
     }
 

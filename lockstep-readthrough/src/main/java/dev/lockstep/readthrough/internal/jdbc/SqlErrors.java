@@ -25,8 +25,8 @@ public final class SqlErrors {
             return new DatabaseException(
                     Reason.TABLE_MISSING,
                     "A Lockstep table is missing: " + oneLineMessage(error)
-                            + " It must be in the connection's default schema. Run the migration for " + dialect
-                            + ", " + dialect.migrationFile() + " from the lockstep-readthrough jar.",
+                            + " The table must be in the connection's default schema. Run the migration for " + dialect
+                            + " (" + dialect.migrationFile() + " in the lockstep-readthrough jar).",
                     error);
         }
         boolean forbidden = switch (dialect) {

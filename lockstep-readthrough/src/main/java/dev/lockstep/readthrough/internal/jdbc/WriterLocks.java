@@ -233,7 +233,8 @@ public final class WriterLocks {
             throw new DatabaseException(
                     Reason.OTHER,
                     "The database rejected the query that checks for write locks: " + SqlErrors.oneLineMessage(e)
-                            + " Nothing can be cached without this query. Allow it in the connection pool's SQL filters.",
+                            + " Nothing can be cached without this query. If the connection pool has an SQL filter,"
+                            + " configure it to allow the query.",
                     e);
         }
     }

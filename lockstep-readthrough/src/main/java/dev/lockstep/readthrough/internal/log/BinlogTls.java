@@ -69,7 +69,7 @@ final class BinlogTls implements SSLSocketFactory {
         } catch (IOException | GeneralSecurityException e) {
             throw new WrongSetUpException(
                     "The change log follower cannot read a key store or certificate in its TLS settings: " + e
-                            + ". Expected a file, a URL or classpath:NAME, with its type and password");
+                            + ". Check its location (a file, a URL or classpath:NAME), type and password");
         }
         List<String> protocols = settings.protocols().isEmpty() && !jdbcProtocol.isEmpty()
                 ? List.of(jdbcProtocol)

@@ -198,9 +198,8 @@ final class PostgresLog implements ChangeLog {
         long startNanos = factory.nanoClock().getAsLong();
         await(() -> streaming || factory.nanoClock().getAsLong() - startNanos > REPORT_WAIT_AFTER_NANOS);
         if (!streaming) {
-            onWaiting.accept("Cannot read the change log yet: creating the replication slot is waiting for open write"
-                    + " transactions"
-                    + describeOldestWriter());
+            onWaiting.accept("Cannot read the change log yet: to create the replication slot, PostgreSQL is waiting for"
+                    + " open write transactions to end" + describeOldestWriter());
         }
         await(() -> streaming, SLOT_TIMEOUT_NANOS);
         // A commit from before the slot is not in the stream, and may still be invisible. Wait until all older

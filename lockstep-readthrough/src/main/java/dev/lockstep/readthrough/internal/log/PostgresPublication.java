@@ -64,12 +64,12 @@ enum PostgresPublication {
     }
 
     void report(SetUpProblems problems) {
-        String wrongOptions = "The publication lockstep has the wrong options: it must publish all operations, with"
+        String wrongOptions = "The publication 'lockstep' has the wrong options: it must publish all operations, with"
                 + " publish_via_partition_root = false";
         switch (this) {
             case VALID -> {}
             case MISSING ->
-                problems.add("The database has no publication named lockstep", "create publication" + " lockstep");
+                problems.add("The database has no publication named 'lockstep'", "create publication" + " lockstep");
             case WRONG_OPTIONS ->
                 problems.add(
                         wrongOptions,

@@ -41,8 +41,8 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
             change("wal_level = logical", "rds.logical_replication = 1");
         }
         if (settings.isTrue(2)) {
-            problems.add("max_replication_slots or max_wal_senders is 0, but up to two processes need a replication"
-                    + " slot each. Raise both settings, and restart PostgreSQL");
+            problems.add("max_replication_slots or max_wal_senders is 0, but the change log follower needs up to 2"
+                    + " replication slots and 2 WAL senders. Raise both settings, and restart PostgreSQL");
             change("max_replication_slots = 10", "max_replication_slots = 10");
             change("max_wal_senders = 10", "max_wal_senders = 10");
         }

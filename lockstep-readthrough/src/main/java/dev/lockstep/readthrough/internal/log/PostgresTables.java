@@ -76,8 +76,8 @@ record PostgresTables(
                     new RuleResolver(catalog, tables, schemas, cache.getKey(), publicationState, fingerprint);
             publicationState.report(resolver.result.problems);
             if (cache.getValue().isEmpty() && publicationState == PostgresPublication.MISSING) {
-                resolver.result.problems.add(
-                        "follow=auto can only track tables in the publication lockstep. " + SettingNames.TABLES_ADVICE);
+                resolver.result.problems.add("follow=auto can only track tables in the publication 'lockstep'. "
+                        + SettingNames.TABLES_ADVICE);
             }
             for (Rule rule : cache.getValue()) {
                 resolver.resolve(rule);
@@ -179,9 +179,9 @@ record PostgresTables(
                     result.problems.warn(
                             rule,
                             "needs a replica identity that new partitions of " + table.name()
-                                    + " do not inherit. When you create a partition, set its replica identity and add"
-                                    + " it to the publication. Until then, cached values get a short TTL instead of"
-                                    + " invalidation");
+                                    + " do not inherit. Set the replica identity of each new partition, and add the"
+                                    + " partition to the publication. While a partition lacks either, cached values get"
+                                    + " a short TTL instead of invalidation");
                 }
                 return;
             }
@@ -199,7 +199,7 @@ record PostgresTables(
                 problems.add(
                         rule,
                         "needs all rows of " + table.name() + ". Remove the table's row filter from the publication"
-                                + " lockstep");
+                                + " 'lockstep'");
             }
             if (checkIdentity(rule, table, columns, problems) && publication.lacks(table)) {
                 problems.addUnpublishedTable(rule, mayPublishWhole(rule, root) ? root.name() : "only " + table.name());
@@ -228,14 +228,14 @@ record PostgresTables(
                             : " that includes the column "
                                     + columns.stream().map(Column::name).collect(Collectors.joining(" and ")));
             if (table.hasUnpublishedIdentity()) {
-                requirement += ", without a generated column. PostgreSQL rejects updates of a published table with the"
-                        + " current replica identity";
+                requirement += ". The current replica identity contains a generated column, so PostgreSQL rejects"
+                        + " updates of the table while it is published";
             }
             if (table.hasColumnList()) { // with a full identity, updates would fail
                 problems.add(
                         rule,
-                        requirement + ". Use REPLICA IDENTITY USING INDEX: FULL is not possible, because the table is"
-                                + " published with a column list");
+                        requirement + ". Use REPLICA IDENTITY USING INDEX. REPLICA IDENTITY FULL is not possible,"
+                                + " because the table is published with a column list");
                 return false;
             }
             if (!table.hasGeneratedColumns()) {

@@ -19,7 +19,8 @@ record RowInvalidation(String cache, String ruleTable, RowNamer namer, String wi
                     cache,
                     ClearCause.NO_KEYS,
                     "cannot determine the cache keys of a changed row in " + ruleTable
-                            + ", because its key may have other, equivalent spellings");
+                            + ", because Lockstep cannot normalize the value of its key column (for example, non-ASCII"
+                            + " text in a case-insensitive collation)");
         } else {
             buffer.addTable(cache, ruleTable);
             names.forEach(name -> buffer.addKey(cache, name));

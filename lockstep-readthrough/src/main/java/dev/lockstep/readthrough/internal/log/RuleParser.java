@@ -64,8 +64,8 @@ final class RuleParser {
         if (rule.variables().contains(SqlIdentifier.WILDCARD)
                 && (!rule.isPattern() || key.toString().equals("*"))) {
             throw new IllegalArgumentException("Invalid follow rule " + rule
-                    + ": * in a key stands for the name matched by a table pattern, so it requires a pattern and at"
-                    + " least one column, as in tenant_*.product(*, id)");
+                    + ": using * as part of a key requires a wildcard in the schema or table name, and at least one"
+                    + " column. The * stands for the text that the wildcard matches, as in tenant_*.product(*, id)");
         }
         return rule;
     }
@@ -112,8 +112,8 @@ final class RuleParser {
         }
         if (token == null) {
             throw new IllegalArgumentException("Cannot parse the follow rule at '" + text.substring(ruleStart)
-                    + "'. Expected table(column) or table(*), separated by commas, or auto alone. For other keys,"
-                    + " write table(column, column) or table('text' + column)");
+                    + "'. Expected table(column) or table(*), separated by commas, or the single word 'auto'. For"
+                    + " composite keys, write table(column, column) or table('text' + column)");
         }
         return token;
     }

@@ -156,7 +156,8 @@ public final class TableDiscovery {
     private String remedyFor(Entry table) {
         String listIt = "Add " + table.schema() + "." + table.name() + " to " + SettingNames.TABLES;
         if (table.isView()) {
-            return "To track this view, add a table of the schema " + table.schema() + " to " + SettingNames.TABLES;
+            return "To track this view, list at least one table of the schema " + table.schema() + " in "
+                    + SettingNames.TABLES;
         }
         if (table.isPublished()) {
             return listIt;

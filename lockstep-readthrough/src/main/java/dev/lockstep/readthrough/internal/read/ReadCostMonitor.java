@@ -38,7 +38,7 @@ final class ReadCostMonitor {
         if (spec.mayBypass()
                 && bypass.recordRead(redisKey.key(), startNanos, nanoClock.getAsLong(), missed, loadNanos)) {
             warnings.warnOnce(
-                    "A key of the cache {} changes or misses so often that querying the database is faster. Such"
+                    "A key of the cache '{}' changes or misses so often that querying the database is faster. Such"
                             + " keys bypass the cache temporarily",
                     keyspace);
         }
@@ -51,8 +51,8 @@ final class ReadCostMonitor {
             return false;
         }
         warnings.warnOnce(
-                "A value of the cache {} took {} ms to load and was not cached: longestLoad is {} ms. Raise"
-                        + " longestLoad, or speed up the load",
+                "A value of the cache '{}' took {} ms to load and was not cached: longestLoad is {} ms. Raise"
+                        + " longestLoad, or speed up the query",
                 keyspace,
                 loadMillis,
                 spec.maxLoadMillis());
@@ -76,10 +76,9 @@ final class ReadCostMonitor {
     void onWaitTimeout() {
         if (spec.maxWaitNanos() > 0) {
             warnings.warnOnce(
-                    "A read of the cache {} timed out after {} ms waiting for another caller to load the value, and is"
-                            + " now loading the value itself. If loading usually takes that long, raise waitForOthers"
-                            + " in the CacheSpec. With Spring,"
-                            + " no action is needed",
+                    "A read of the cache '{}' timed out after {} ms waiting for another caller to load the value, and"
+                            + " is now loading the value itself. This only costs an extra query. If it happens often"
+                            + " and you create the CacheSpec yourself, raise waitForOthers",
                     keyspace,
                     TimeUnit.NANOSECONDS.toMillis(spec.maxWaitNanos()));
         }

@@ -291,7 +291,7 @@ public final class ReadExecutor<K, V> {
             } catch (RuntimeException e) {
                 decodable = false;
                 warnings.warnOnce(
-                        "The cache {} did not store a value because its codec cannot decode its own output",
+                        "The cache '{}' did not store a value because its codec cannot decode its own output",
                         keyspace,
                         e);
             }

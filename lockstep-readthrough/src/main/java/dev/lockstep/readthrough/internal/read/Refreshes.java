@@ -94,7 +94,7 @@ public final class Refreshes<K, V> {
                 try {
                     refresh(keyspace, key);
                 } catch (RuntimeException e) {
-                    log.debug("Cannot refresh a value of the cache {}", keyspace, e); // a later miss reports it
+                    log.debug("Cannot refresh a value of the cache '{}'", keyspace, e); // a later miss reports it
                 } finally {
                     refreshingKeys.remove(key);
                 }

@@ -111,7 +111,7 @@ public final class ReplicaLoadHandler {
         if (neverOlder && !isAllowed) {
             throw new DatabaseException(
                     DatabaseException.Reason.REPLICA,
-                    "The connections of the cache " + cacheName + " point to a replica or a former primary ("
+                    "The connections of the cache '" + cacheName + "' point to a replica or a former primary ("
                             + origin.server()
                             + "), which may have stale data. During a switchover, try again."
                             + " Otherwise point the DataSource at the primary, or accept stale values with"
@@ -124,7 +124,7 @@ public final class ReplicaLoadHandler {
         if (autoDetectsReplicas() && !everHadPrimary && tryEnterReplicaMode()) {
             replicaLoadCount.increment();
             warnings.warnOnce(
-                    "The cache {} stores values read from a replica ({}), because its DataSource has never"
+                    "The cache '{}' stores values read from a replica ({}), because its DataSource has never"
                             + " connected to a primary. If the replica lags, stale values remain until they expire. Allow"
                             + " or forbid this explicitly with CacheSpec.replicas",
                     cacheName,
@@ -148,10 +148,10 @@ public final class ReplicaLoadHandler {
     public void onUncachedReplicaLoad() {
         replicaLoadCount.increment();
         warnings.warnOnce(
-                "A value for the cache {} was read from a database replica or a former primary. It may be stale, so it"
-                        + " was returned but not cached. To avoid this, make the method, its caller's transaction"
-                        + " and any"
-                        + " proxy use the primary. The meter lockstep.readthrough.replica.answers counts such reads",
+                "A value for the cache '{}' was read from a database replica or a former primary. It may be stale, so"
+                        + " it was returned but not cached. To cache such values, send their queries to the primary:"
+                        + " check the routing of the cached method, of the calling transaction and of any database"
+                        + " proxy. The meter lockstep.readthrough.replica.answers counts such reads",
                 cacheName);
     }
 }

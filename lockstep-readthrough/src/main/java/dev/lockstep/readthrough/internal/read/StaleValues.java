@@ -115,7 +115,8 @@ public final class StaleValues<V> {
         }
         if (loggedOutage.getAndSet(last.queriedAtNanos()) != last.queriedAtNanos()) {
             log.warn(
-                    "The database cannot be reached, so the cache {} returns values that may be stale, for at most {} s",
+                    "The database cannot be reached, so the cache '{}' returns values that may be stale, for at most"
+                            + " {} s",
                     keyspace,
                     TimeUnit.NANOSECONDS.toSeconds(policy.limitNanos()));
         }

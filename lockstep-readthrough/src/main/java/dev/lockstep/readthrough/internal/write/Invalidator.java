@@ -160,8 +160,8 @@ public final class Invalidator {
         }
         if (transaction == null && leaseNanos > 0) {
             warnings.warnOnce(
-                    "Each eviction from the cache {} outside of a transaction waits {} ms for near caches (possibly in"
-                            + " other applications) to drop the key."
+                    "Each eviction from the cache '{}' outside of a transaction waits {} ms for near caches (possibly"
+                            + " in other applications) to drop the key."
                             + " If your code evicts in a loop, put the loop into one transaction, or remove those near caches",
                     keyspace,
                     TimeUnit.NANOSECONDS.toMillis(leaseNanos));
@@ -182,8 +182,8 @@ public final class Invalidator {
         }
         if (suspended) {
             log.info(
-                    "A thread is evicting from the cache {} in a loop without a transaction. To speed this up, the"
-                            + " near caches of that cache are suspended for {} s in all applications; reads go to"
+                    "A thread is evicting from the cache '{}' in a loop without a transaction. To speed up the loop,"
+                            + " near caching for this cache is suspended for {} s in all applications; reads go to"
                             + " Redis meanwhile",
                     keyspace,
                     NearLease.SUSPENSION_DURATION.toSeconds());
@@ -204,9 +204,10 @@ public final class Invalidator {
 
     private void warnOfNoWrite() {
         warnings.warnOnce(
-                "An eviction from the cache {} ran in a transaction that has not written anything yet. This"
-                        + " is harmless if no row has changed. If the rows were committed earlier, readers may have"
-                        + " seen stale values: evict, or call changing(), in the transaction that changes them",
+                "An eviction from the cache '{}' ran in a transaction that has not written anything yet. This"
+                        + " is harmless if no row has changed. If an earlier transaction changed the rows, readers may"
+                        + " have seen stale values. Evict (or call changing()) in the same transaction that changes the"
+                        + " rows",
                 keyspace);
     }
 

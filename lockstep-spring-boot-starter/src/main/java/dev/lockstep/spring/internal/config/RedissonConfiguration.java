@@ -42,7 +42,7 @@ public class RedissonConfiguration {
         try {
             return new RedissonSettings(redisson).toLettuce(resources.getIfUnique());
         } catch (IllegalStateException e) {
-            throw StartupFailures.of(PROPERTY + " is set, but " + e.getMessage() + ", and remove that property", e);
+            throw StartupFailures.of(PROPERTY + " is set, but " + e.getMessage() + ", and remove " + PROPERTY, e);
         }
     }
 

@@ -163,7 +163,7 @@ final class RedissonSettings {
     private SslOptions sslOptions() {
         if (values("getSslVerificationMode").anyMatch(mode -> !mode.toString().equals("STRICT"))
                 || !get("isSslEnableEndpointIdentification", Boolean.class).orElse(true)) {
-            throw unsupported("TLS without host name verification");
+            throw unsupported("TLS settings, because they disable host name verification");
         }
         SslOptions.Builder ssl = SslOptions.builder();
         text("getSslKeystoreType").ifPresent(ssl::keyStoreType);

@@ -21,8 +21,8 @@ public final class VersionCheck implements Condition {
             """;
 
     private static final String USE_MANAGED_VERSION = """
-            Lockstep needs %1$s or newer, but found %2$s. Use the release that Spring Boot %3$s manages:
-              Remove the property %4$s, and any version that your build gives %5$s
+            Lockstep needs %1$s or newer, but found %2$s. Use the version that Spring Boot %3$s manages:
+              Remove the property %4$s, and any explicit version of %5$s in your build
               Maven with imported BOMs: import spring-boot-dependencies first
               Gradle without io.spring.dependency-management: implementation(enforcedPlatform("org.springframework.boot:spring-boot-dependencies:%3$s"))
             """;

@@ -99,9 +99,9 @@ public final class ViewConnections {
             return view.bytes().exclusive();
         } catch (UnsupportedOperationException e) {
             throw new UnsupportedOperationException(
-                    "Redis Cluster requires all keys of a transaction to be in one slot, and Lockstep does not"
-                            + " know which slot: call watch(key) with one of them before multi(), and give all of them a"
-                            + " common hash tag such as {user1}",
+                    "Cannot start a transaction on Redis Cluster, because its hash slot is unknown. Before multi(),"
+                            + " call watch(key) with one of the transaction's keys. All its keys must be in one"
+                            + " slot, so give them a common hash tag such as {user1}",
                     e);
         }
     }

@@ -141,8 +141,10 @@ public final class DatabaseCache implements Cache {
         if (keyResolver.get().springFormat().isWriterOpaque()) {
             if (group.shouldLog("writer")) {
                 log.warn(
-                        "A call bypasses the cache {}, because its custom RedisCacheWriter does more than a plain GET"
-                                + " for this caller. Set key prefixes and TTLs in the RedisCacheConfiguration instead",
+                        "A call bypasses the cache '{}', so its result is not cached. Lockstep requires a custom"
+                                + " RedisCacheWriter to read an entry with a plain GET, but this cache's writer did"
+                                + " not. If the writer only adds key prefixes or TTLs, remove it, and set them in"
+                                + " the RedisCacheConfiguration",
                         name);
             }
             opened.readThrough().recordUncachedLoad();
@@ -229,8 +231,8 @@ public final class DatabaseCache implements Cache {
         ValueWrapper found = get(key);
         Object value = found == null ? null : found.get();
         if (value != null && type != null && !type.isInstance(value)) {
-            throw new IllegalStateException("The cache " + name + " has a "
-                    + value.getClass().getName() + " at this key; expected a " + type.getName());
+            throw new IllegalStateException("The value in the cache '" + name + "' is of type "
+                    + value.getClass().getName() + "; expected " + type.getName());
         }
         @SuppressWarnings("unchecked")
         T typed = (T) value;
@@ -325,9 +327,9 @@ public final class DatabaseCache implements Cache {
                 && !TransactionSynchronizationManager.isActualTransactionActive()
                 && group.shouldLog("store " + call.method())) {
             log.warn(
-                    "A @CachePut value was not stored in the cache {}: {} makes it a database cache, but the method"
-                            + " did not use the database. If its values do not come from the database, set"
-                            + " {}.database=none",
+                    "A @CachePut value was not stored in the cache '{}', because the method did not use the"
+                            + " database, although {} declares the cache as database-backed. If its values do not"
+                            + " come from the database, set {}.database=none",
                     name,
                     group.propertyPrefix(),
                     CacheNames.property("lockstep.cache", name));

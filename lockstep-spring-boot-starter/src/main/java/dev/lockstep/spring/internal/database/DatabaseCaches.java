@@ -263,12 +263,12 @@ public final class DatabaseCaches
         } catch (DatabaseException e) {
             // The name of the underlying cache has the key prefix, and means nothing for a pattern.
             String message = String.valueOf(e.getMessage())
-                    .replace("The cache " + resolver.cacheName() + " ", "The cache " + group.pattern + " ");
+                    .replace("The cache '" + resolver.cacheName() + "' ", "The cache '" + group.pattern + "' ");
             throw new IllegalStateException(
                     group.mainSetting() + ": " + message + (e.isTableMissing() ? MIGRATION_ADVICE : ""), e);
         } catch (SQLException e) {
             throw new DataAccessResourceFailureException(
-                    "The database of the cache " + group.pattern + " cannot be reached: " + e.getMessage(), e);
+                    "The database of the cache '" + group.pattern + "' cannot be reached: " + e.getMessage(), e);
         }
     }
 
@@ -309,9 +309,9 @@ public final class DatabaseCaches
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
                         log.error(
-                                "Cannot clear old entries from the cache {} at startup, so they may be stale. Restart"
-                                        + " this process before switching any instance from database=prepare to"
-                                        + " never-older",
+                                "Cannot clear old entries from the cache '{}' at startup, so they may be stale."
+                                        + " Restart this process before switching any instance from database=prepare"
+                                        + " to never-older",
                                 name,
                                 failure);
                     }

@@ -23,8 +23,10 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
         if (!group.fillsOnPut()) {
             if (group.shouldLog("put")) {
                 log.warn(
-                        "Cache.put on the cache {} evicts the key instead of storing the value. If your code puts what it has loaded"
-                                + " after a miss, set {}.fill-on-put=true. If the values do not come from the database, set {}.database=none",
+                        "Cache.put on the cache '{}' evicts the key instead of storing the value. If your code"
+                                + " calls put to store a value that it loaded after a cache miss, set"
+                                + " {}.fill-on-put=true. If the values do not come from the database, set"
+                                + " {}.database=none",
                         cache.getName(),
                         group.propertyPrefix(),
                         CacheNames.property("lockstep.cache", cache.getName()));
@@ -46,10 +48,10 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
             if (load == null || inTransaction || group.source().holdsConnection() || !load.mayFillOnPut()) {
                 if (group.shouldLog("put")) {
                     log.info(
-                            "Cache.put on the cache {} evicted the key instead of storing the value. A value is stored"
-                                    + " only outside of a transaction, after the same thread has had a cache miss and"
-                                    + " queried the database. For"
-                                    + " values loaded from another service, set {}.fill-on-put=any-load",
+                            "Cache.put on the cache '{}' evicted the key instead of storing the value. A value is"
+                                    + " stored only outside of a transaction, after the same thread has had a cache"
+                                    + " miss and queried the database. For values loaded from another service, set"
+                                    + " {}.fill-on-put=any-load",
                             cache.getName(),
                             group.propertyPrefix());
                 }

@@ -86,16 +86,16 @@ public final class Evictor {
             evictNow(eviction, call);
         } catch (RuntimeException e) {
             log.error(
-                    "Cannot evict an entry of the cache {}; it may be stale until it expires. The call fails,"
-                            + " but its committed changes remain: {}",
+                    "Cannot evict an entry of the cache '{}'; it may be stale until it expires. The method call"
+                            + " fails, but its committed changes remain. Cause: {}",
                     eviction.cacheName(),
                     e.toString());
             if (call != null) {
                 call.onEvictionFailed(id);
             }
             if (e instanceof NoPrimaryException) { // its own text says that the call is safe to repeat
-                throw new NoPrimaryException("Cannot evict an entry of the cache " + eviction.cacheName()
-                        + ": Redis has no primary. The method's changes are committed, so do not retry it: evict the"
+                throw new NoPrimaryException("Cannot evict an entry of the cache '" + eviction.cacheName() + "':"
+                        + " Redis has no primary. The method's changes are committed, so do not retry it: evict the"
                         + " entry when Redis is available again, or let it expire");
             }
             throw e;

@@ -98,9 +98,10 @@ public final class TemplateDeletions implements KeyCommandListener {
     private static void evict(CacheGroup cache, String prefix, @Nullable List<Object> keys, boolean isLookup) {
         if (isLookup && cache.shouldLog("lookup")) {
             log.warn(
-                    "The application accesses Redis keys under {} directly, but the database cache {} uses different"
-                            + " keys. As a precaution, each KEYS or SCAN clears the cache, and each EXISTS or EXPIRE"
-                            + " evicts its key. If that is frequent, use the Cache API instead, or remove {}",
+                    "The application accesses Redis keys under {} directly, but Lockstep stores the cache '{}'"
+                            + " under different keys. To avoid stale values, each KEYS or SCAN on that prefix"
+                            + " clears the cache, and each EXISTS or EXPIRE evicts the matching entry. If this"
+                            + " happens often, use the Cache API instead, or remove {}",
                     prefix,
                     cache.rootName(),
                     cache.mainSetting());

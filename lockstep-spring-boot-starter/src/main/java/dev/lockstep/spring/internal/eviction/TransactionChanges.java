@@ -179,10 +179,10 @@ public final class TransactionChanges implements TransactionSynchronization {
                 group.retrier.evict(evictions);
             } else if (isCertain && unpreparedSources.contains(group.source()) && group.shouldLog("late eviction")) {
                 log.warn(
-                        "The cache {} was changed outside of a transaction of its database, so the entry is evicted"
-                                + " only after the commit. If the process crashes in between, the stale value remains"
-                                + " until it expires."
-                                + " If the rows are in another DataSource, set {}.data-source",
+                        "An entry of the cache '{}' is evicted only after the commit, because the transaction does"
+                                + " not run on the cache's database. If the process crashes between the commit and"
+                                + " the eviction, the stale value remains until it expires. If the rows are in"
+                                + " another DataSource, set {}.data-source",
                         evictions.get(0).cacheName(),
                         group.propertyPrefix());
             }

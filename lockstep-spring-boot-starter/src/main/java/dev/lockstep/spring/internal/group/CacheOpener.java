@@ -88,7 +88,7 @@ public final class CacheOpener {
                 : opened.readThrough()
                         .followStatus()
                         .map(String::valueOf)
-                        .orElse("does not follow the change log with database=prepare");
+                        .orElse("invalidation from the database change log is off, because database=prepare is set");
     }
 
     /** What the values of each method depend on, as far as their loads have shown. */

@@ -63,6 +63,6 @@ public record Eviction(
     }
 
     public void logFailure(Throwable cause) {
-        log.error("Cannot evict an entry of the cache {}; it may be stale until it expires", cacheName, cause);
+        log.error("Cannot evict an entry of the cache '{}'; it may be stale until it expires", cacheName, cause);
     }
 }

@@ -73,7 +73,7 @@ public final class EvictionRetrier implements AutoCloseable {
                 .forEach(this::defer);
         if (retrying.compareAndSet(false, true)) {
             log.warn(
-                    "Cannot evict from the cache {}; retrying in the background until Redis accepts the" + " evictions",
+                    "Cannot evict from the cache '{}'; retrying in the background until Redis accepts the evictions",
                     group.pattern);
             scheduleRetry();
         }
@@ -121,7 +121,7 @@ public final class EvictionRetrier implements AutoCloseable {
             scheduleRetry();
             return;
         }
-        log.info("The deferred evictions from the cache {} have completed", group.pattern);
+        log.info("The deferred evictions from the cache '{}' have completed", group.pattern);
         retrying.set(false);
         if (!pending.isEmpty() && retrying.compareAndSet(false, true)) {
             scheduleRetry();
@@ -146,7 +146,7 @@ public final class EvictionRetrier implements AutoCloseable {
         closed = true;
         if (!drain()) {
             log.warn(
-                    "The application is shutting down with deferred evictions from the cache {}. Stale values"
+                    "The application is shutting down with deferred evictions from the cache '{}'. Stale values"
                             + " remain until they expire, unless you clear the cache when Redis is available again",
                     group.pattern);
         }

@@ -116,10 +116,11 @@ public final class KeyResolver {
         String shared = namespaceNameOf(prefix, KeyLayout.SHARED);
         if (group.settings.rollout() && layout == KeyLayout.SHARED && prefix.equals(shared + ":")) {
             log.warn(
-                    "With the prefix {}, the database cache {} has the same Redis keys as Spring's own cache."
-                            + " Application instances with database=prepare overwrite its entries, and instances with"
-                            + " no or an earlier Lockstep cannot read them. Set {}.key-layout=separate once all"
-                            + " instances run this version with database=prepare or rollout=true",
+                    "With the prefix {}, the database cache '{}' has the same Redis keys as a plain Spring cache."
+                            + " Application instances with database=prepare overwrite its entries, and instances"
+                            + " without Lockstep or with an older version cannot read them. Set"
+                            + " {}.key-layout=separate once all instances run this version with database=prepare or"
+                            + " rollout=true",
                     prefix,
                     group.pattern,
                     group.propertyPrefix());
@@ -342,10 +343,10 @@ public final class KeyResolver {
         String variant = serializerSuffix(prefix + text);
         if (!variant.isEmpty() && layout == KeyLayout.SHARED && group.shouldLog("key serializer")) {
             log.info(
-                    "The cache {} has a custom key serializer or RedisCacheWriter. If that adds a tenant to the key,"
-                            + " tenants overwrite"
-                            + " each other's entries, which lowers the hit rate. In that case, move the cache to"
-                            + " {}.key-layout=separate, rolling it out with layout-rollout=true",
+                    "The cache '{}' has a custom key serializer or RedisCacheWriter. If that adds a tenant to the"
+                            + " key, tenants overwrite each other's entries, which lowers the hit rate. In that"
+                            + " case, set {}.key-layout=separate, and also layout-rollout=true during the rolling"
+                            + " deployment",
                     springFormat.getName(),
                     group.propertyPrefix());
         }

@@ -29,26 +29,26 @@ public final class UnstoredLoads {
 
     /** Why a loaded value was not stored. In the texts, {@code %s} stands for the prefix of the cache's properties. */
     public enum Reason {
-        TRANSACTION(
-                "they were read in a transaction that may have written, had an older snapshot, was READ UNCOMMITTED,"
-                        + " or rolled back. Call the method before the transaction begins. Alternatively, use"
-                        + " @Transactional(propagation = REQUIRES_NEW); to avoid a deadlock, the pool then needs two"
-                        + " more connections than there are concurrent transactions"),
+        TRANSACTION("they were read in a transaction that may have seen uncommitted or outdated rows (because of its"
+                + " own writes, an older snapshot, READ UNCOMMITTED or a rollback). Call the cached method"
+                + " before the transaction begins. Alternatively, use @Transactional(propagation ="
+                + " REQUIRES_NEW); to avoid a deadlock, the pool then needs two more connections than there"
+                + " are concurrent transactions"),
         OLD_ENTITY(
                 "they may come from a JPA entity that the request or transaction had loaded before. Pass IDs instead"
                         + " of entities,"
                         + " and select the values that the method returns, as in \"select p.price from Product p\" or by a DTO projection"),
-        OTHER_DATABASE("they were read from a different database than the cache's. If the cached rows are in that"
-                + " database, set that DataSource"
-                + " in %s.data-source"),
-        UNOBSERVED("Lockstep could not observe the queries that loaded them. Query the cache's DataSource and its"
-                + " default schema"
-                + " on the calling thread, using JdbcTemplate, JPA, MyBatis or in a @Transactional method"),
-        REPLICA("a replica or a former primary may have served them. Route the method to the primary"),
+        OTHER_DATABASE("they were read from a different database than the one configured for the cache. If that is"
+                + " intended, set %s.data-source to the DataSource that the method queries"),
+        UNOBSERVED("Lockstep could not observe the queries that loaded them. Run the queries on the calling thread,"
+                + " against the cache's DataSource and its default schema. Use JdbcTemplate, JPA, MyBatis or a"
+                + " @Transactional method"),
+        REPLICA("they may have been read from a database replica or a former primary. Route the method's queries to"
+                + " the primary"),
         NESTED_CACHE(
-                "they depend on a hit in another cache, which may be stale. If that cache holds database rows, make it"
-                        + " a database cache too. Otherwise move its method to a bean that does not depend on the"
-                        + " DataSource");
+                "they were computed from a value in another cache, which may be stale. If that cache holds database"
+                        + " rows, set lockstep.cache.NAME.database for it too. Otherwise move that cache's"
+                        + " @Cacheable method to a bean that does not depend on the DataSource");
 
         private final String text;
 
@@ -108,11 +108,11 @@ public final class UnstoredLoads {
             }
             if (!noted) {
                 noted = true;
-                log.info("The cache {} does not store some loaded values{}", cache, explain(outcome));
+                log.info("The cache '{}' does not store some loaded values{}", cache, explain(outcome));
             }
             describe().ifPresent(text -> {
                 warned = true;
-                log.warn("The cache {} has a low hit rate: {}", cache, text);
+                log.warn("The cache '{}' has a low hit rate: {}", cache, text);
             });
         }
 
@@ -122,7 +122,7 @@ public final class UnstoredLoads {
             return unstored.stream()
                     .filter(any -> unstored.size() > WINDOW / 2)
                     .max(Comparator.comparingInt(outcome -> Collections.frequency(unstored, outcome)))
-                    .map(usual -> "most recently loaded values were not stored" + explain(usual));
+                    .map(usual -> "most of the recently loaded values were not stored" + explain(usual));
         }
 
         private String explain(Outcome outcome) {

@@ -87,7 +87,7 @@ public final class ExternalTransactions implements AutoCloseable {
                 return false;
             }
             throw new DataAccessResourceFailureException(
-                    "Cannot invalidate the cache " + eviction.cacheName() + " before the commit; roll back the"
+                    "Cannot invalidate the cache '" + eviction.cacheName() + "' before the commit; roll back the"
                             + " transaction. Cause: "
                             + e.getMessage(),
                     e);

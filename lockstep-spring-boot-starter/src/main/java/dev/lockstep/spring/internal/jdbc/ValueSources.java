@@ -73,7 +73,7 @@ public final class ValueSources implements AutoCloseable {
         Level level = group.opener.level();
         if (closed) {
             throw new IllegalStateException(
-                    "The cache " + group.pattern + " was used after its application context was closed");
+                    "The cache '" + group.pattern + "' was used after its application context was closed");
         }
         String[] beanNames = dataSourceNames();
         // Soon-equal (eventually consistent) caches need neither a database nor Redis's replication IDs.
@@ -151,7 +151,7 @@ public final class ValueSources implements AutoCloseable {
         return configuredName == null
                 ? property + " is set, but there are " + beanNames.length + " DataSources, and none is" + " @Primary. "
                         + advice
-                : "There is no DataSource " + configuredName + " for the cache " + group.pattern + ". " + advice;
+                : "There is no DataSource '" + configuredName + "' for the cache '" + group.pattern + "'. " + advice;
     }
 
     /** Returns the caches' Redis client, and makes Spring close the caches before any client. */

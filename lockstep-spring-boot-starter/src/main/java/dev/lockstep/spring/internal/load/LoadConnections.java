@@ -141,8 +141,8 @@ public final class LoadConnections {
         boolean applicationChoseServer = routed || transaction == Transaction.CALLERS;
         boolean settingsAllowReplicas = cache.group().settings.replicas();
         if (!applicationChoseServer && !settingsAllowReplicas) {
-            throw new DataAccessResourceFailureException("A value of the cache " + cache.name()
-                    + " was loaded from a replica or a former primary, and may be stale. No connection to the"
+            throw new DataAccessResourceFailureException("A value of the cache '" + cache.name() + "' was loaded"
+                    + " from a database replica or a former primary, and may be stale. No connection to the"
                     + " primary is available. During a switchover, try again. Otherwise point the DataSource at"
                     + " the primary, or accept stale values with "
                     + cache.group().propertyPrefix() + ".replicas=true");

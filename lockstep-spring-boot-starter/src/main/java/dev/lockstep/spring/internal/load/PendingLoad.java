@@ -252,9 +252,9 @@ public final class PendingLoad {
         if (cache.group().isNeverOlder()) {
             if (cache.group().shouldLog("other database")) {
                 log.warn(
-                        "A value was not stored in the cache {}, because it was read from a different database than"
-                                + " the cache's. If the cached rows are in that database, set that DataSource in"
-                                + " {}.data-source",
+                        "A value was not stored in the cache '{}', because it was read from a different database"
+                                + " than the one configured for the cache. If that is intended, set {}.data-source"
+                                + " to the DataSource that the method queries",
                         cache.name(),
                         cache.group().propertyPrefix());
             }
@@ -426,11 +426,11 @@ public final class PendingLoad {
         if ((strict || (source.supportsServerCheck() && !cache.group().settings.followsAuto()))
                 && cache.group().shouldLog("unseen load")) {
             log.warn(
-                    "Lockstep detected no query while loading a value of the cache {}, so it cannot tell whether"
+                    "Lockstep detected no query while loading a value of the cache '{}', so it cannot tell whether"
                             + " the value is current. {} {}.strict=true. To let Lockstep check the value, query on the"
-                            + " calling"
-                            + " thread, using JdbcTemplate, JPA, MyBatis or in a @Transactional method. If the values do"
-                            + " not come from a database, use an ordinary cache: @CachePut stores nothing in a database cache",
+                            + " calling thread, using JdbcTemplate, JPA, MyBatis or a @Transactional method. If the"
+                            + " values do not come from a database, set database=none for this cache, or @CachePut"
+                            + " will store nothing",
                     cache.name(),
                     strict ? "Such values are not cached, because of" : "Such values are cached, unless you set",
                     cache.group().propertyPrefix());

@@ -67,7 +67,8 @@ public final class MyBatisCacheBypass implements Interceptor {
             if (chain.stream().noneMatch(BaseExecutor.class::isInstance)) {
                 onFailure.accept("may have used MyBatis' caches, which the plugin "
                         + target.getClass().getName()
-                        + " hides. Make it use Plugin.wrap, or use follow rules instead of follow=auto");
+                        + " hides from Lockstep. Make the plugin use Plugin.wrap, or replace follow=auto with"
+                        + " explicit table rules");
             }
         }
         return target;
@@ -77,9 +78,8 @@ public final class MyBatisCacheBypass implements Interceptor {
         if (field.exists()) {
             field.set(executor, replacement);
         } else {
-            onFailure.accept(
-                    "may have used the caches of an unsupported version of MyBatis. Use follow rules instead of"
-                            + " follow=auto");
+            onFailure.accept("may have used the caches of an unsupported version of MyBatis. Replace follow=auto with"
+                    + " explicit table rules");
         }
     }
 

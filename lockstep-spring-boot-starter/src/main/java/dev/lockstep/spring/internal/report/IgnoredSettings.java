@@ -131,8 +131,9 @@ public final class IgnoredSettings {
                 && commandTimeout.compareTo(lockstepProperties.timeout()) < 0
                 && properties.maxWaitingThreads() == null) {
             log.warn(
-                    "During a failover, calls wait for {} instead of the {} ms configured in Spring, and may"
-                            + " block all threads of a web server. Set lockstep.max-waiting-threads=50, or lockstep.timeout={}ms",
+                    "During a failover, calls wait for up to lockstep.timeout ({}) instead of the {} ms configured"
+                            + " in Spring, and may block all threads of a web server. Set"
+                            + " lockstep.max-waiting-threads=50, or lockstep.timeout={}ms",
                     callTimeout,
                     commandTimeout.toMillis(),
                     commandTimeout.toMillis());

@@ -197,8 +197,8 @@ public final class RequestSession {
         if (!LENGTH_WARNING_LOGGED.getAndSet(true)) {
             log.warn(
                     "A read-your-writes session token would exceed {} characters, so it omits the Redis deployments"
-                            + " with the most shards. That user's reads go to their primaries instead of replicas;"
-                            + " make sure that the primaries can handle the load",
+                            + " with the most shards. For those deployments, the user's reads go to the primaries"
+                            + " instead of replicas; make sure that the primaries can handle the load",
                     TokenCodec.MAX_LENGTH);
         }
     }

@@ -178,7 +178,8 @@ public final class ApplyPlanner {
                 if (renamesFromMetadataKey(unit.command(i)) || computesFromMetadataKeys(unit.command(i))) {
                     recopyKeysOrStop(
                             unit.command(i),
-                            unit.command(i).name() + " reads from a key that is excluded from the sync");
+                            unit.command(i).name() + " reads from one of Lockstep's metadata keys, which are not"
+                                    + " copied");
                     continue;
                 }
                 CommandFilter.Result filtered = CommandFilter.filter(unit.command(i), database, selection);
@@ -191,7 +192,8 @@ public final class ApplyPlanner {
                     if (filtered.needsRecopy()) {
                         recopyKeysOrStop(
                                 filtered.args(),
-                                unit.command(i).name() + " involves both a selected and an" + " excluded key");
+                                unit.command(i).name() + " uses both a copied and an excluded key. Adjust the key"
+                                        + " and database filters to cover both keys, or neither");
                     } else {
                         adapter.effectOf(filtered.args(), database, sentAtMillis)
                                 .accept(this);

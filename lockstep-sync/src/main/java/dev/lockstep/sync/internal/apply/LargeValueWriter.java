@@ -66,7 +66,8 @@ public final class LargeValueWriter {
     private static final byte[] MARKER = ascii("lockstep:incomplete:6f1d0c52b7e94a38");
 
     private static final String BACKLOG_OBSTACLE =
-            "the target's replication backlog may not have enough memory for chunked writes. Raise its maxmemory";
+            "the target may not have enough memory to keep the chunks in its replication backlog. Raise its"
+                    + " maxmemory";
 
     private final SlotRouting routing;
     private final KeySelection selection;

@@ -114,7 +114,7 @@ public final class MomentSelector {
                     throw new MomentMissingException("");
                 }
                 warnings.add("The backup ran until " + lastActivity + ", but its latest complete restore point is "
-                        + time + ". To recover later writes where a shard has them, use --salvage");
+                        + time + ". To also recover the later writes that were saved for some shards, use --salvage");
             }
             if (backup.metadata().wasCopiedWhileRunning) {
                 warnings.add(
@@ -271,8 +271,7 @@ public final class MomentSelector {
                     .time()
                     .isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(MomentLimits.MAX_LEAD))) {
                 throw missingMoment(
-                        "has no restore point at " + time + ", because the restore point for that second was recorded"
-                                + " too late",
+                        "has no restore point at " + time + ", because recording was delayed at that time",
                         time,
                         nearbyTimes);
             }
@@ -360,8 +359,9 @@ public final class MomentSelector {
         }
         List<String> warnings = new ArrayList<>();
         if (incident.candidate() == LossCandidate.PEAK) {
-            warnings.add("An older Lockstep version placed this restore point at the last peak of the key"
-                    + " count, so a later one may be better. The loss was detected at " + incident.time()
+            warnings.add("This restore point, saved by an older Lockstep version, is from when the key count last"
+                    + " peaked, so a later one may have more recent data. The key loss was detected at "
+                    + incident.time()
                     + backup.findLastMoment((moment, runs) -> moment.time().isBefore(incident.time()))
                             .filter(moment ->
                                     moment.time().isAfter(chosen.last().time()))
@@ -370,7 +370,8 @@ public final class MomentSelector {
                                     + moment.time())
                             .orElse(", and the backup has no restore point in between"));
         } else if (incident.candidate() != LossCandidate.LAST) {
-            warnings.add("The exact start of the key loss is unknown. This restore point is the "
+            warnings.add("The source lost keys, but the exact start of the loss is unknown. This restore point is"
+                    + " the "
                     + incident.candidateLabel() + " candidate, with "
                     + RecordedIncident.formatCount(chosen.last().keyCount())
                     + " keys. If you know the time, pass it to --until");

@@ -176,7 +176,7 @@ public final class Retention {
                 .toList();
         if (losses.isEmpty()) {
             throw new OperatorNeededException("Cannot release '" + name + "': the backup in " + backup.folder()
-                    + " has no restore point of that name that was saved for a key loss. "
+                    + " has no restore point of that name among those saved automatically when the source lost keys. "
                     + pinned(timeline).stream()
                             .findFirst()
                             .map(segment -> "The pinned restore point is " + timeline.uniqueName(segment))

@@ -106,7 +106,8 @@ final class Salvage {
             boolean isOneOfSeveral =
                     candidate.slots == null ? candidates.size() > 1 : !knownSlots.equals(ShardSlots.ALL);
             losses.add("Writes to " + BackupRun.SHARD_PREFIX + candidate.run.shard() + " after "
-                    + candidate.completeUntil + (isOneOfSeveral ? ", and any keys that moved there since" : ""));
+                    + candidate.completeUntil
+                    + (isOneOfSeveral ? ", and any keys that migrated to that shard after" + " that time" : ""));
             selected.add(candidate);
             latest = candidate.completeUntil.isAfter(latest) ? candidate.completeUntil : latest;
         }

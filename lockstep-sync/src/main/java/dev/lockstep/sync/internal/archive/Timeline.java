@@ -125,7 +125,7 @@ final class Timeline {
                     periodicSegments.get(periodicSegments.size() - 1).last.time();
             boolean exceedsThreshold = first.time().isAfter(previousTime.plus(MomentLimits.READER_GAP_THRESHOLD));
             gapReason = pendingGapReason == null && exceedsThreshold
-                    ? "the backup has no restore point for that time"
+                    ? "nothing was recorded in that period"
                     : pendingGapReason;
         }
         periodicSegments.add(new Segment(file, first, last, requiredRuns, gapReason));

@@ -43,7 +43,8 @@ final class BackupHealthReporter {
                     + (hasBeenHealthy
                             ? "restore points are being recorded again, as of "
                             : "it can already be restored up to ")
-                    + latestRestorable + (hasBeenHealthy ? "" : ". Later restore points are added until this command exits"));
+                    + latestRestorable
+                    + (hasBeenHealthy ? "" : ". Later restore points are added until this command exits"));
             hasBeenHealthy = true;
         } else if (!isHealthy && stalledAt != null && !stalledAt.equals(latestRestorable)) {
             warnings.accept("The backup lags behind the source by more than " + MomentLimits.MAX_WRITE_DELAY.toSeconds()

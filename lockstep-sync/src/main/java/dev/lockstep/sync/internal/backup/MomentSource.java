@@ -97,7 +97,7 @@ final class MomentSource implements AutoCloseable {
             }
         }
         throw new RetryLaterException("the primaries took " + lastLatency.toMillis()
-                + " ms to respond, which is longer than their write pause");
+                + " ms to respond, which is too long for the brief write pause that keeps the shards consistent");
     }
 
     /** How far this machine's clock was ahead of a primary's clock at the moment just captured; zero if no primary reports its time. */

@@ -446,10 +446,10 @@ final class ShardRecorder {
 
     private void onUnknownCommand() {
         hasUnknownCommand = true;
-        warn("contains an unknown command, possibly renamed with rename-command. Until the new snapshot that is now"
-                + " being taken, it can only be restored to a server with the same command names. To record renamed"
-                + " commands under"
-                + " their original names, grant the user +command|info");
+        warn("contains an unknown command, possibly renamed with rename-command. A new snapshot is being taken."
+                + " Restore points between that command and the new snapshot can only be restored to a server with"
+                + " the same command names. To record renamed commands under their original names, grant the user"
+                + " +command|info");
     }
 
     /**

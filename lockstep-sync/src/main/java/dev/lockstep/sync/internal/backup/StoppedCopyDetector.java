@@ -124,8 +124,8 @@ final class StoppedCopyDetector implements AutoCloseable {
             return Optional.of(List.of());
         } catch (OperatorNeededException e) {
             if (!refused) {
-                events.accept("Cannot check whether the source is kept up to date by lockstep sync, so the backup will"
-                        + " not detect if such a sync stops: "
+                events.accept("Cannot check whether the server being backed up is the target of a lockstep sync. If"
+                        + " it is, the backup will not warn when that sync stops. Cause: "
                         + e.getMessage());
             }
             lastPollSucceeded = true;
@@ -141,9 +141,8 @@ final class StoppedCopyDetector implements AutoCloseable {
                         ? " --copy-name " + writer.metadataKeys().name()
                         : "")
                 + (writer.member().isOnly() ? "" : " --member " + writer.member());
-        return "the source receives its data through Lockstep, but its " + command + " has stopped. Start it again."
-                + " If it"
-                + " was stopped permanently, delete the keys with"
+        return "the server being backed up is a Lockstep sync target, and its " + command
+                + " has stopped. Start it again. If it was stopped permanently, delete the keys with"
                 + " the prefix " + writer.metadataKeys().prefix() + " on that server";
     }
 

@@ -223,7 +223,8 @@ public final class CommandAdapter {
 
         /** Returns {@code Unknown}, which makes the caller read the whole key again from the source. */
         private CommandEffect recopyKey() {
-            return new CommandEffect.Unknown(args, command.commandName() + " cannot be sent to the target");
+            return new CommandEffect.Unknown(
+                    args, command.commandName() + " cannot be rewritten in a form that the" + " target supports");
         }
 
         private CommandEffect standardEffect(RespCommand adapted) {

@@ -191,10 +191,9 @@ public final class CommandStream {
         if (first == '-' && !allowsAnnotations) {
             throw new StreamStopsException(
                     "The replication stream contains an error reply at offset " + (bufferOffset + readIndex)
-                            + "; expected a command. Some managed services send one to unknown replicas. If a new full"
-                            + " copy also fails, delete sync's checkpoint keys (lockstep:ck:*) on the target, and use"
-                            + " --way"
-                            + " key-by-key",
+                            + "; expected a command. Some managed services reject third-party replicas with such an"
+                            + " error. If a new full copy also fails, delete sync's checkpoint keys (lockstep:ck:*)"
+                            + " on the target, and use --way key-by-key",
                     bufferOffset + readIndex,
                     "an error reply; expected a command");
         }

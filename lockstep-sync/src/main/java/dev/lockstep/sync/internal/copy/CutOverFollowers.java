@@ -83,7 +83,8 @@ final class CutOverFollowers implements AutoCloseable {
     }
 
     private static SyncException abortedBy(Follower follower, String reason) {
-        return new SyncException("The cut-over was cancelled by sync process " + follower.member + ". " + reason);
+        return new SyncException(
+                "The cut-over was cancelled because of sync process " + follower.member + ". " + reason);
     }
 
     /**

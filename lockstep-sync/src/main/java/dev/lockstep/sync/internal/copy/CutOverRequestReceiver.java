@@ -273,7 +273,7 @@ final class CutOverRequestReceiver implements AutoCloseable {
                         }
                     });
             if (!result.cutOver().done()) {
-                notifySafely(() -> listener.step("No cut-over: the comparison result is "
+                notifySafely(() -> listener.step("The cut-over was aborted, because the comparison result is "
                         + result.verification().verdict() + ". Sync keeps running."));
             }
             updateStatus(current -> current.withResult(result));

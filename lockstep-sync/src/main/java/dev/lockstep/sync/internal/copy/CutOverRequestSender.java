@@ -333,7 +333,7 @@ public final class CutOverRequestSender implements AutoCloseable {
             return status.withFailure("The cut-over completed " + age.toSeconds()
                     + " s ago, but this command only received the result now, and the write pause on the"
                     + " source has ended. Do not switch the application unless lockstep verify finds source and"
-                    + " target equal. Otherwise restart sync, which prints the next steps");
+                    + " target equal. If they differ, restart sync, which prints the next steps");
         }
         CutOver adjusted = new CutOver(
                 reported.done(), reported.paused().plus(age), reported.held().minus(age));
@@ -357,7 +357,7 @@ public final class CutOverRequestSender implements AutoCloseable {
                 + " has stopped reporting on the cut-over: it has crashed, is hung, or cannot reach the"
                 + " target. Do not switch the application. "
                 + (isMarked
-                        ? "It had already compared source and target and stopped copying, but the source may have"
+                        ? "Sync had already compared source and target and stopped copying, but the source may have"
                                 + " accepted"
                                 + " writes since. Restart sync, which prints the next steps"
                         : "The source accepts writes again. Retry the cut-over when sync is running");

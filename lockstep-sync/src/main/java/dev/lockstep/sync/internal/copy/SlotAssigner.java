@@ -82,8 +82,8 @@ final class SlotAssigner {
         if (SlotPartitioner.coverWholeShards(records, shards) && areSlotsStable(shards)) {
             return records;
         }
-        LOG.warn("Starting a new full copy of all source shards: the number of sync processes (members)"
-                + " has changed, and source slots have migrated between members or since the copy stopped");
+        LOG.warn("Starting a new full copy of all source shards: the number of sync processes (--member) has"
+                + " changed, and the saved checkpoints cannot be reused, because slots have migrated on the source");
         store.deleteAllShardRecords();
         return List.of();
     }

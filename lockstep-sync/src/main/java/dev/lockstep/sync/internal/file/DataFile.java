@@ -124,8 +124,8 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         long megabytes = Runtime.getRuntime().maxMemory() >> 20;
         return new OperatorNeededException(
                 "Out of memory reading " + path + " at byte " + position + ", with a Java heap of " + megabytes
-                        + " MB. A command or a transaction needs up to five times its size. Increase the heap, for example"
-                        + " with JDK_JAVA_OPTIONS=-Xmx" + 8 * megabytes + "m",
+                        + " MB. Loading a command or a transaction needs up to five times its size in memory."
+                        + " Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx" + 8 * megabytes + "m",
                 cause);
     }
 

@@ -368,7 +368,8 @@ final class KeyCopier {
         DatabaseKey targetKey = context.selection().toTargetKey(value.key());
         if (targetKey.database() >= context.databaseCount() && value.payload() != null) {
             throw new OperatorNeededException("Cannot copy the " + targetKey
-                    + ": the target's database count is only " + context.databaseCount()
+                    + ": the target has only "
+                    + (context.databaseCount() == 1 ? "database 0" : context.databaseCount() + " databases")
                     + ". Select databases with --databases, or use another target");
         }
         return targetKey.database() < context.databaseCount();

@@ -163,7 +163,7 @@ final class KeywiseProgress {
         /** @param seesAll whether the worker can catch up without a round */
         void setDetection(ChangeDetection.Kind kind, boolean seesAll) {
             if (kind != detection) {
-                LOG.debug("Worker {} detects changed keys by {}", workers.indexOf(this), kind);
+                LOG.debug("Worker {} is using change detection mode {}", workers.indexOf(this), kind);
             }
             detection = kind;
             seesAllChanges = seesAll;

@@ -196,7 +196,7 @@ final class NodeFeeds implements AutoCloseable {
 
         @Override
         public void onDisconnected(String reason) {
-            LOG.info("The connection for key change notifications failed: {}", reason);
+            LOG.info("Lost the connection for key change notifications: {}; reconnecting", reason);
             broken.set(true);
             dirtyKeys.wake();
         }

@@ -257,9 +257,10 @@ final class ValueReader {
         if (summary != null && isRefusal(failure) && firstFailure(replies.subList(0, replies.size() - 2)) == null) {
             if (refusedOptionalCommands.add(summary.name())) {
                 LOG.warn(
-                        "The source rejected {}: {}. This adds load: sync must re-read all streams whenever a"
-                                + " consumer group is used (and, with keyspace events, all HyperLogLogs after"
-                                + " PFCOUNT). To avoid this, allow XINFO and GETRANGE (ACL: +xinfo +getrange)",
+                        "The source rejected {}: {}. Without this command, sync must re-read all streams"
+                                + " whenever a consumer group is used (and, with keyspace events, all HyperLogLogs"
+                                + " after PFCOUNT). To avoid the extra load, allow XINFO and GETRANGE"
+                                + " (ACL: +xinfo +getrange)",
                         summary.name(),
                         failure.text());
             }

@@ -47,7 +47,7 @@ final class AofCommandReader {
             throw loadError(
                     file,
                     position,
-                    e.getMessage() + ". Load the files into a Redis server, and use its snapshot instead");
+                    e.getMessage() + ". Start a Redis server with these files, and load its RDB snapshot instead");
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
             throw loadError(file, position, "its arguments are invalid. Check the file with redis-check-aof");
         }

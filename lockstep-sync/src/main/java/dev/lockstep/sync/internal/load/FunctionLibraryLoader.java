@@ -117,7 +117,7 @@ final class FunctionLibraryLoader {
             restorePolicy = replacesAll ? "FLUSH" : "REPLACE";
         } else if (replacesAll && atTarget == null) {
             warn("The files contain no function libraries. Any libraries on the target are kept,"
-                    + " because its user is not allowed to list them");
+                    + " because the target user is not allowed to list them");
         }
     }
 

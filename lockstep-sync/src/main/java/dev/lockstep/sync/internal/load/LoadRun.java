@@ -125,7 +125,7 @@ public final class LoadRun {
                 removeLoaded(loader, unfinishedMarker, context);
                 throw new SyncException(
                         e.getMessage()
-                                + ".\nThe loaded keys were removed again, so the target has none of the selected keys",
+                                + ".\nThe keys loaded so far were deleted, so the target has none of the selected keys",
                         e);
             } finally {
                 if (targetChanged && !done) {

@@ -132,7 +132,7 @@ final class OpaqueCommandForwarder {
     private static OperatorNeededException stagingUnsupported(RespCommand args) {
         return new OperatorNeededException(args.name()
                 + " cannot be replayed, because keys are first loaded under temporary names. Load the files into a"
-                + " spare server, and use its snapshot");
+                + " spare server, and then load that server's RDB snapshot into the target");
     }
 
     private List<byte[]> requireKeys(RespCommand args) throws RetryLaterException, InterruptedException {
@@ -164,7 +164,7 @@ final class OpaqueCommandForwarder {
                 || (keys.isEmpty() && !selection.isAll())) {
             throw new OperatorNeededException(args.name()
                     + " may write keys that are excluded or renamed. Load only this file, unfiltered, into"
-                    + " a standalone server, and copy from there");
+                    + " a standalone server, and then sync from that server");
         }
         if (selection.databaseAtTarget(database) >= context.databaseCount()) {
             throw new OperatorNeededException(args.name() + " writes to database " + database
@@ -175,7 +175,7 @@ final class OpaqueCommandForwarder {
         if (primaries.isSharded() && slots.size() != 1) {
             throw new OperatorNeededException("The keys of " + args.name()
                     + " do not hash to a single slot, as a cluster requires. Load this file into a"
-                    + " standalone server, and copy from there");
+                    + " standalone server, and then sync from that server");
         }
         return primaries.isSharded() ? slots.iterator().next() : 0;
     }
@@ -191,8 +191,8 @@ final class OpaqueCommandForwarder {
             throw stagingUnsupported(args);
         }
         context.warnings()
-                .accept("The files contain scripts, which are run again on the target. Any TTLs that they set"
-                        + " count from now");
+                .accept("The files contain scripts, which are run again on the target. TTLs set by these"
+                        + " scripts start over at load time");
         applier.forwardScript(unit, slot, selection.databaseAtTarget(database), args);
     }
 
@@ -201,8 +201,8 @@ final class OpaqueCommandForwarder {
         byte[] body = scriptsBySha.get(evalsha.text(1).toLowerCase(Locale.ROOT));
         if (body == null) {
             throw new OperatorNeededException(
-                    "EVALSHA calls a script that no earlier command defines. Load the file into a Redis"
-                            + " server, and use its snapshot instead");
+                    "EVALSHA calls a script that no earlier command defines. Start a Redis server with this file, and"
+                            + " load its RDB snapshot instead");
         }
         return evalsha.withArg(0, ascii("EVAL")).withArg(1, body);
     }

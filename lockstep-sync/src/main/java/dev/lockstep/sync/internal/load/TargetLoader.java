@@ -141,8 +141,8 @@ final class TargetLoader {
         if (!result.isComplete()) {
             context.warnings()
                     .accept("The Java heap is too small to track all keys in the files, so the load needs more"
-                            + " time and memory, and a dry run lists only some of the kept keys. Increase the heap,"
-                            + " for example with JDK_JAVA_OPTIONS=-Xmx8g");
+                            + " time and memory, and a dry run lists only some of the keys that --existing keep"
+                            + " would skip. Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx8g");
         }
         flushDetector.recordBaseline(primaries);
         result.readTarget(primaries, keptKeys, progress);
@@ -452,8 +452,8 @@ final class TargetLoader {
             context.warnings()
                     .accept(message
                             + (hasCommands
-                                    ? ". If the files write to a key after it was evicted, the key contains only those"
-                                            + " later writes"
+                                    ? ". A key that was evicted and then modified by a later AOF command"
+                                            + " may be incomplete"
                                     : ""));
         }
     }

@@ -288,8 +288,8 @@ public final class TargetMemory {
                 + " (maxmemory "
                 + formatMegabytes(facts.number("maxmemory")) + "). " + advice(facts.mayEvict() && !allowsEviction)
                 + (backlogBytes > LOAD_OVERHEAD_BYTES
-                        ? ". Its replication backlog takes up to " + formatMegabytes(backlogBytes)
-                                + " of that, so a lower repl-backlog-size helps too"
+                        ? ". Lowering repl-backlog-size also helps: the replication backlog accounts for up to "
+                                + formatMegabytes(backlogBytes) + " of the required memory"
                         : "");
         if (cannotFit && !ignoresMemory) {
             throw new OperatorNeededException(text + ". Use --ignore-target-memory to try anyway");

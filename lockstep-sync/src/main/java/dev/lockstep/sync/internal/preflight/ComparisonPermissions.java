@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 final class ComparisonPermissions {
 
     private static final String GRANT_ADVICE =
-            "Grant the permissions listed for the user 'mover' in docs/permissions.md";
+            "Grant the permissions listed for the example user 'mover' in docs/permissions.md";
 
     /**
      * Queries whether the server has PEXPIRETIME (element 0 of the reply) and FUNCTION (element 1). The comparison uses them only if so.
@@ -66,7 +66,8 @@ final class ComparisonPermissions {
                 if (commandInfo instanceof Reply.Failure failure) {
                     return List.of(new Finding(
                             Weight.FAILS,
-                            "The data comparison before a cut-over is not allowed to run COMMAND INFO on " + side
+                            "Cannot compare source and target before a cut-over: the user is not allowed to run"
+                                    + " COMMAND INFO on " + side
                                     + " server " + node + " (" + failure.text() + ")",
                             GRANT_ADVICE));
                 }
@@ -80,7 +81,8 @@ final class ComparisonPermissions {
                 }
             }
         }
-        return List.of(new Finding(Weight.OK, "The data comparison before a cut-over can read the " + side, ""));
+        return List.of(new Finding(
+                Weight.OK, "The " + side + " permits the commands needed to compare the data before a cut-over", ""));
     }
 
     private static List<RespCommand> requiredCommands(Reply commandInfo) {
@@ -107,7 +109,8 @@ final class ComparisonPermissions {
         if (refused.remove("multi")
                 || (refused.isEmpty() && !permissions.unknown().isEmpty())) {
             return List.of(Finding.unchecked(
-                    "Cannot determine whether the data comparison before a cut-over has permission to read " + server,
+                    "Cannot determine whether " + server
+                            + " permits the commands needed to compare the data before a cut-over",
                     "Run lockstep verify before the cut-over"));
         }
         if (refused.isEmpty()) {
@@ -119,8 +122,8 @@ final class ComparisonPermissions {
         // commands.
         return List.of(new Finding(
                 fails ? Weight.FAILS : Weight.WARNING,
-                "The data comparison before a cut-over is not allowed to run " + String.join(", ", refused) + " on "
-                        + server
+                "A cut-over compares source and target, but the user is not allowed to run "
+                        + String.join(", ", refused) + " on " + server
                         + (fails ? "" : ". The cut-over will fail if one of these commands is needed to read a key"),
                 GRANT_ADVICE,
                 !fails));

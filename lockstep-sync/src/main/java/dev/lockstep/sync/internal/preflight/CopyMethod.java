@@ -35,7 +35,7 @@ public record CopyMethod(Kind kind, String refusal) {
         KEYWISE_CHOSEN_TOO_LATE
     }
 
-    private static final String REFUSED_IN_EARLIER_RUN = "detected when this copy started";
+    private static final String REFUSED_IN_EARLIER_RUN = "detected when this sync first started";
 
     private static final String KEYWISE_GUARANTEE =
             "The target matches the source once writes stop. Until then, keys arrive in any"
@@ -92,13 +92,13 @@ public record CopyMethod(Kind kind, String refusal) {
             case KEYWISE_CHOSEN_TOO_LATE ->
                 new Finding(
                         Weight.FAILS,
-                        "This copy was started with PSYNC and cannot be resumed key by key",
-                        "Omit --way. Or, to start a new key-by-key copy, delete the target's keys that begin" + " with "
+                        "This sync was started with PSYNC and cannot be resumed key by key",
+                        "Omit --way. Or, to start over and copy key by key, delete the target's keys that begin with "
                                 + metadataKeys.prefix());
             case PSYNC_REVOKED ->
                 new Finding(
                         Weight.FAILS,
-                        "This copy was started with PSYNC, which the source now rejects (" + refusal + ")",
+                        "This sync was started with PSYNC, which the source now rejects (" + refusal + ")",
                         "Allow PSYNC again. Or, to copy key by key, with weaker guarantees, delete the"
                                 + " target's keys that begin with " + metadataKeys.prefix());
             case WRONG_PSYNC_NAME ->

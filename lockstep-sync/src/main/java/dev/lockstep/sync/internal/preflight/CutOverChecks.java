@@ -98,7 +98,7 @@ public final class CutOverChecks {
     private static OperatorNeededException checkFailed(RetryLaterException cause) {
         return new OperatorNeededException(
                 "A check before the cut-over failed: " + cause.getMessage()
-                        + ". Writes were not paused, and the copy is unchanged; start the cut-over again",
+                        + ". Writes were not paused, and the sync is not affected; start the cut-over again",
                 cause);
     }
 

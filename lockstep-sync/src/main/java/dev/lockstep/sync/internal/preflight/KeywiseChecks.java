@@ -59,7 +59,7 @@ final class KeywiseChecks {
                     Weight.FAILS,
                     "Source server " + server.address() + " does not support " + String.join(", ", absent)
                             + ", which a key-by-key copy requires",
-                    "Ask your provider to enable the missing commands, or PSYNC"));
+                    "Ask your provider to enable either the missing commands or PSYNC"));
         }
         if (server.mayEvict() && !NoTouch.isSafe(server.info())) {
             findings.add(new Finding(

@@ -61,7 +61,7 @@ final class LargeKeyCheck {
         }
         if (search.isIncomplete) {
             search.findings.add(Finding.unchecked(
-                    "Only a sample of " + CountText.of(search.scannedKeys, "key") + " was searched for " + subject,
+                    "Checked only a sample (" + CountText.of(search.scannedKeys, "key") + ") for " + subject,
                     "Run redis-cli --memkeys to check all keys"));
         }
         return search.findings;

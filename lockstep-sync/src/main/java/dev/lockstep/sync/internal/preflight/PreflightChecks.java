@@ -302,13 +302,14 @@ final class PreflightChecks {
                 .map(encoding -> encoding.targetType().toString())
                 .collect(Collectors.toCollection(ArrayList::new));
         if (source.supports(RdbFormat.REDIS_8_6) && !target.supports(RdbFormat.REDIS_8_6)) {
-            refusals.add("a stream whose producers use IDMP");
+            refusals.add("a stream with deduplication IDs (XADD IDMP)");
         }
         if (source.supports(RdbFormat.REDIS_8_8) && !target.supports(RdbFormat.REDIS_8_8)) {
             refusals.add("a stream with entries released by XNACK");
         }
         if (refusals.isEmpty()) {
-            ok("The target supports all data types of the source: RDB version " + source.version() + " on the source, " + target.version() + " on the target");
+            ok("The target supports all data types of the source: RDB version " + source.version() + " on the source, "
+                    + target.version() + " on the target");
         } else {
             warn(
                     "Some data types cannot be converted from RDB version " + source.version() + " to "
@@ -334,19 +335,19 @@ final class PreflightChecks {
         if (sourceDatabases.isEmpty()) {
             return;
         }
-        String message = "The source has keys in database "
+        String message = "The source has keys in " + (sourceDatabases.size() == 1 ? "database " : "databases ")
                 + sourceDatabases.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", but "
                 + (facts.isTargetSharded() && targetDatabaseCount == 1
                         ? "the target cluster has database 0 only"
                         : "the target has only " + CountText.of(targetDatabaseCount, "database"));
         String advice = facts.isTargetSharded() && targetDatabaseCount == 1
-                ? "Select database 0 (--databases 0), map the others to it (--map-database), set"
-                        + " cluster-databases on the target (Valkey 9), or copy to a non-cluster target"
+                ? "Select database 0 (--databases 0), map the other databases to 0 (--map-database),"
+                        + " set cluster-databases on the target (Valkey 9), or copy to a non-cluster target"
                 : "Increase " + setting + " in the target's configuration, or select fewer databases (--databases)";
         if (selection.filter().isAll()) {
             fail(message, advice);
         } else {
-            unchecked(message + ". Sync will fail if any of these keys matches the key filters", advice);
+            unchecked(message + ". Sync will fail unless the key filters exclude all of these keys", advice);
         }
     }
 

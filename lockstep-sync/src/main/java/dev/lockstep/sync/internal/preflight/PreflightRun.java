@@ -230,7 +230,7 @@ public final class PreflightRun {
         if (method.isKeywise() && selection.mergesDatabases()) {
             return List.of(new Finding(
                     Weight.FAILS,
-                    "Merging several databases into one requires PSYNC, but this copy is made key by key",
+                    "Merging several databases into one requires PSYNC, but this sync copies key by key",
                     "Select a single database with --databases, or map each to a separate database"));
         }
         for (NodeAddress node : source.primaries()) {

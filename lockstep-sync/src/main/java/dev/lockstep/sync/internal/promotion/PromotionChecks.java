@@ -47,8 +47,8 @@ final class PromotionChecks {
     static List<String> refuseLiveSource(CopyProcesses processes) {
         return List.of("The source is still at least partly reachable: sync is in contact with "
                 + Objects.requireNonNullElse(processes.reachedServer(), "it")
-                + ". If each source shard has a primary, cut over without --source-lost, which loses no"
-                + " writes. Otherwise stop the application's writers, and add --ignore-live-source");
+                + ". If each source shard has a primary, run cut-over without --source-lost, so that no"
+                + " writes are lost. Otherwise stop the application's writers, and add --ignore-live-source");
     }
 
     static List<String> refuseSilentProcesses(CopyProcesses processes) {

@@ -195,7 +195,7 @@ public final class PromotionRun {
     private StandbyState inspect(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         StandbyState state = StandbyState.inspect(primaries);
         if (!hasCopy(primaries)) {
-            throw new RetryLaterException("another command has just ended the copy");
+            throw new RetryLaterException("another command has just ended the sync");
         }
         return state;
     }
@@ -210,7 +210,8 @@ public final class PromotionRun {
         CutOverMark mark = CutOverMark.latestOf(keys, CutOverMark.read(node)).orElse(null);
         if (mark == null) {
             List<String> others = CopyRegistry.read(node).otherNames(keys);
-            throw new SyncException("The target has no copy" + (keys.isNamed() ? " named '" + keys.name() + "'" : "")
+            throw new SyncException("The target has no synced copy"
+                    + (keys.isNamed() ? " named '" + keys.name() + "'" : "")
                     + (others.isEmpty()
                             ? " to promote: the key " + keys.recordsKey()
                                     + " does not exist. Check that --to and --copy-name match those of sync. If they"
@@ -219,7 +220,7 @@ public final class PromotionRun {
         }
         StandbyState state = StandbyState.read(node, keys, mark);
         if (state == null) {
-            throw new SyncException("There is nothing to promote: a cut-over already ended the copy at " + mark.time());
+            throw new SyncException("There is nothing to promote: a cut-over already ended the sync at " + mark.time());
         }
         Instant promotedAt = mark.time();
         List<String> warnings = PromotionChecks.warnings(target, primaries, mark.selection());

@@ -304,7 +304,7 @@ final class CatchUp implements StreamApplier.Inspector {
     }
 
     private PagedTask newScanTask() throws RetryLaterException, InterruptedException {
-        LOG.debug("Source shard {} scans the target for keys with a TTL", session.shardNumber());
+        LOG.debug("Scanning the target for keys with a TTL (source shard {})", session.shardNumber());
         return session.sweep().expiryScan(this::restoredExpiryMillis)::scanNextPage;
     }
 
@@ -369,7 +369,7 @@ final class CatchUp implements StreamApplier.Inspector {
 
     private void transitionTo(Stage next) {
         if (next != stage) {
-            LOG.debug("Source shard {} changes its catch-up stage from {} to {}", session.shardNumber(), stage, next);
+            LOG.debug("Catch-up stage of source shard {} changed from {} to {}", session.shardNumber(), stage, next);
         }
         stage = next;
     }

@@ -256,8 +256,8 @@ final class ShardCopy extends CopyThread {
                     && record != null) {
                 divergenceReason.compareAndSet(
                         null,
-                        "the target migrated slots atomically with several databases in use, and Valkey may"
-                                + " then apply writes to the wrong database");
+                        "an atomic slot migration ran on the target, which uses multiple databases, so Valkey"
+                                + " may have applied writes to the wrong database");
             }
             if (record != null && divergenceReason.get() != null) {
                 markDiverged(store, record);
@@ -355,7 +355,7 @@ final class ShardCopy extends CopyThread {
                 checkpoints.values().stream().mapToLong(Long::longValue).max().orElse(-1));
         Generation generation = resumed.generation();
         LOG.debug(
-                "Source shard {} ({}) resumes with {}: phase in the target {}, spool {}",
+                "Resuming source shard {} ({}): action={}, phase saved on the target={}, spool={}",
                 shardNumber,
                 shard,
                 resumed.decision(),
@@ -410,9 +410,9 @@ final class ShardCopy extends CopyThread {
             throws RetryLaterException, InterruptedException {
         abandonment.checkNotAbandoned(); // the snapshot may follow a flush
         SnapshotChecks checks = new SnapshotChecks(session, generation, barrier);
-        LOG.debug("Source shard {} checks its snapshot", shardNumber);
+        LOG.debug("Checking the snapshot of source shard {}", shardNumber);
         checks.run(stored);
-        LOG.debug("Source shard {} waits until the snapshots of all shards are checked", shardNumber);
+        LOG.debug("Checked the snapshot of source shard {}; waiting for the other shards", shardNumber);
         try {
             checks.awaitOtherShards(reason -> barrierWaitReason = reason);
         } finally {

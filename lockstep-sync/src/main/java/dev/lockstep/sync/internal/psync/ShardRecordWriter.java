@@ -70,7 +70,9 @@ final class ShardRecordWriter {
     /** Records a phase as {@link #writeDurably} does. */
     void writePhase(ShardRecord.Phase phase) throws RetryLaterException, InterruptedException {
         LOG.debug(
-                "Source shard {} records phase {}, and waits for the target's replicas", session.shardNumber(), phase);
+                "Source shard {}: saving phase {} on the target and waiting for its replicas",
+                session.shardNumber(),
+                phase);
         writeDurably(record().withPhase(phase));
     }
 }

@@ -138,7 +138,10 @@ final class ShardSupervisor {
                 new TargetStore(primaries).deleteShardRecord(copy.number());
                 copier.remove(copy);
             } catch (RetryLaterException e) {
-                LOG.info("Cannot delete the target's record of source shard {} yet: {}", copy.number(), e.getMessage());
+                LOG.info(
+                        "Cannot delete the sync metadata of source shard {} from the target: {}; retrying",
+                        copy.number(),
+                        e.getMessage());
             }
         }
     }
@@ -159,7 +162,7 @@ final class ShardSupervisor {
             new TargetStore(primaries).deleteAllShardRecords();
             return true;
         } catch (RetryLaterException e) {
-            LOG.info("Cannot delete the target's shard records yet: {}", e.getMessage());
+            LOG.info("Cannot delete the sync metadata from the target: {}; retrying", e.getMessage());
             return false;
         }
     }

@@ -220,7 +220,7 @@ final class SlotTakeover {
                 callbacks.onWaiting();
                 if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
                     LOG.debug(
-                            "Source shard {} waits to take over slots until other shards reach the offsets {}",
+                            "Delaying writes to slots moved to source shard {} until other shards reach offsets {}",
                             shardNumber,
                             offsets);
                     requireSameReplicationIds(views);
@@ -303,7 +303,7 @@ final class SlotTakeover {
         } catch (RetryLaterException e) {
             callbacks.checkHealth();
             // The spool must still be applied, since the source may be gone for good.
-            LOG.debug("The slots of source shard {} are unknown: {}", shardNumber, e.getMessage());
+            LOG.debug("Cannot determine the slots of source shard {}: {}", shardNumber, e.getMessage());
             return false;
         } finally {
             lastReconcileNanos = nanoClock.getAsLong();

@@ -48,7 +48,7 @@ final class SourceReader implements AutoCloseable {
 
         ValueTooLargeException(DatabaseKey key, long bytes) {
             super("the " + key + " is " + bytes + " bytes, which exceeds the limit of " + MAX_VALUE_BYTES
-                    + " bytes for copying a single key");
+                    + " bytes for re-reading a key from the source");
             this.key = key;
         }
     }

@@ -16,8 +16,8 @@ public enum Loss {
     /** Entries of a stream that a consumer released with XNACK. */
     RELEASED_ENTRIES(
             "pending stream entries released by XNACK",
-            "On the target they stay assigned to the consumer " + Loss.STAND_IN_CONSUMER
-                    + " or to the consumer that released them, until claimed with XAUTOCLAIM or XCLAIM"),
+            "On the target, these entries stay assigned to the placeholder consumer '" + Loss.STAND_IN_CONSUMER
+                    + "' or to the consumer that released them, until claimed with XAUTOCLAIM or XCLAIM"),
     /** The IDs with which XADD … IDMP detects a duplicate message. */
     DUPLICATE_IDS(
             "stream deduplication IDs (XADD IDMP)",

@@ -19,17 +19,17 @@ final class UnknownOpcodes {
                                 + UPGRADE;
             case 242 ->
                 format.isValkey()
-                        ? "byte 242, a command embedded in the snapshot. Valkey 9.2 sends these only on request, and"
+                        ? "opcode 242, a command embedded in the snapshot. Valkey 9.2 sends these only on request, and"
                                 + " sync did not request them. Connect to the source directly,"
                                 + " without a proxy."
                         : unknown(code, format);
-            case 246 -> "byte 246, a function library written by a release candidate of Redis 7.0. " + UPGRADE;
+            case 246 -> "opcode 246, a function library written by a release candidate of Redis 7.0. " + UPGRADE;
             default -> unknown(code, format);
         };
     }
 
     private static String unknown(int code, RdbFormat format) {
-        return (code < 240 ? "type byte " : "byte ") + code + ", which is unknown in snapshots of "
+        return (code < 240 ? "type byte " : "opcode ") + code + ", which is unknown in snapshots of "
                 + format.releases()
                 + ". Upgrade Lockstep to a version that supports this server.";
     }

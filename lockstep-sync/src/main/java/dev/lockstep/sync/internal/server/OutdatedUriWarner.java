@@ -45,7 +45,7 @@ final class OutdatedUriWarner implements TopologyListener {
                 .map(former -> former.reachable()
                         ? former.address() + " is responding as a primary again, but this command has switched to "
                                 + primary.address() + ". If your application uses " + former.address()
-                                + ", restart this command now. Otherwise make that server a replica"
+                                + ", restart this command now. Otherwise make " + former.address() + " a replica"
                         : primary.address() + " was promoted in place of " + former.address()
                                 + ". Update the URI to point to the new primary before the next start")
                 .orElse("");

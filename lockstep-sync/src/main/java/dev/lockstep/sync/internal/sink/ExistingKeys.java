@@ -70,7 +70,7 @@ public final class ExistingKeys {
             throw new SyncException("The target already has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
                     + String.format(Locale.ROOT, "%,d", counter.keys) + (counter.keys == 1 ? " key" : " keys")
                     + ", such as '" + counter.example + "' (database " + counter.database + "), " + operation.origin
-                    + "; expected none (--existing fail). "
+                    + ". With --existing fail, the target must not have such keys. "
                     + (context.selection().isAll()
                             ? "Empty the target, or use --existing replace (deletes keys that are not in the source)"
                                     + " or --existing wipe"
@@ -83,7 +83,7 @@ public final class ExistingKeys {
     public enum Operation {
         FIRST_COPY("not written by an earlier sync", ""),
         COPY_OVER_OTHER_SOURCE("copied from another source", ""),
-        LOAD("not loaded from these files", ". --existing keep adds only the keys that are missing");
+        LOAD("not loaded from these files", ". To add only the missing keys, use --existing keep");
 
         private final String origin;
         private final String advice;

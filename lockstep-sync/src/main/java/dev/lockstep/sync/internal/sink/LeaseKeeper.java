@@ -127,7 +127,7 @@ public final class LeaseKeeper implements AutoCloseable {
                 Thread.sleep(RENEW_INTERVAL_MILLIS);
                 context.lease().renewAndTrackServers(connection());
             } catch (RetryLaterException e) {
-                LOG.info("Cannot renew the lease (write lock) on the target: {}", e.getMessage());
+                LOG.info("Cannot renew the lease (write lock) on the target: {}; retrying", e.getMessage());
                 disconnect();
             } catch (InterruptedException e) {
                 return;

@@ -73,8 +73,8 @@ public final class SharedLibraries {
                 ? "The function library '" + name
                         + "' on the target differs from the source's, and was not created by the sync '"
                         + metadataKeys.name()
-                        + "'. Make both identical, or run FUNCTION DELETE on the target if the library is"
-                        + " unused, and restart sync"
+                        + "'. Make the two libraries identical, or run FUNCTION DELETE on the target if the library"
+                        + " is unused. Then restart sync"
                 : null;
     }
 

@@ -71,7 +71,8 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
         String memberOptions = sharedOptionsOf(options);
         return sharedOptions.equals(memberOptions)
                 ? null
-                : "with the options (" + sharedOptions + "), but member " + member + " has (" + memberOptions + ")";
+                : "with the options (" + sharedOptions + "), but this process (--member " + member + ") has ("
+                        + memberOptions + ")";
     }
 
     /**

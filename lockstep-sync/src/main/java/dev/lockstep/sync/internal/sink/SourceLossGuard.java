@@ -131,8 +131,8 @@ public final class SourceLossGuard {
         if (hasRecordedLoss()) {
             throw new SourceLostDataException(
                     "Cannot sync from a different source: the previous source lost its data, so the target may hold"
-                            + " the only remaining copy. Nothing was deleted. To overwrite it with this source"
-                            + " anyway, start with --accept-loss");
+                            + " the only remaining copy. Nothing was deleted. To overwrite the target with the new"
+                            + " source anyway, start with --accept-loss");
         }
         return configuredAddress.equals(metadata.read(Field.SOURCE));
     }
@@ -154,8 +154,8 @@ public final class SourceLossGuard {
                 if (keys.missingAtSource() > 0) {
                     LOG.warn(
                             "The source came back {}, and is missing {} of the {} keys that the target holds for"
-                                    + " the shard. These keys are deleted from the target, along with any other writes that"
-                                    + " the source has lost",
+                                    + " the shard. Sync will delete these keys from the target, and discard any other"
+                                    + " writes that the source has lost",
                             restartDescription,
                             keys.missingAtSource(),
                             keys.total());

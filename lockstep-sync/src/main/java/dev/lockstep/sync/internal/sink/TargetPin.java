@@ -82,8 +82,8 @@ public final class TargetPin {
                 && node.call("HGETALL", options.selection.metadataKeys().recordsKey())
                         .elements()
                         .isEmpty()) {
-            return "The target URI lists different deployments: " + node + " holds keys, and does not belong with "
-                    + strays
+            return "The target URI lists servers of different deployments: " + node
+                    + " holds keys, and is not in the same deployment as " + strays
                     + ". --pin-target requires a single deployment. Remove the wrong addresses from the"
                     + " target URI";
         }

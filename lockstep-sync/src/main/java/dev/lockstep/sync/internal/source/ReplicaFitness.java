@@ -54,12 +54,12 @@ enum ReplicaFitness {
             }
         }
         if (DatabaseMixing.isPossible(primary)) {
-            return "its primary has imported slots with several databases in use, and Valkey may then"
-                    + " replicate writes to the wrong database";
+            return "it may hold keys in the wrong database (a Valkey bug can cause this when a primary that uses"
+                    + " several databases imports slots)";
         }
         if (info.number("evicted_keys", 0) > 0) {
-            return "it has evicted keys (if that only happened while it was a primary, run CONFIG"
-                    + " RESETSTAT on it)";
+            return "it has evicted keys (if all evictions happened before it became a replica, reset the evicted_keys"
+                    + " counter with CONFIG RESETSTAT)";
         }
         return "0".equals(info.field("slave_read_only")) ? "it accepts writes (replica-read-only no)" : null;
     }

@@ -39,7 +39,7 @@ public final class SourceChecks {
         boolean makesRoom = usedBytes + backlogBytes - evictableBytes(server, usedBytes) <= limitBytes;
         String message = "Source node " + server.address() + " uses " + mib(usedBytes) + " of " + mib(limitBytes)
                 + " (maxmemory), and replication adds a backlog of " + mib(backlogBytes)
-                + " (repl-backlog-size). With that backlog, it "
+                + " (repl-backlog-size). With that backlog, the node "
                 + (makesRoom ? "would evict keys" : describeWriteRefusal(server));
         long suggestedBacklogBytes = (limitBytes - usedBytes) / 2;
         String advice = (suggestedBacklogBytes < MIN_BACKLOG_BYTES

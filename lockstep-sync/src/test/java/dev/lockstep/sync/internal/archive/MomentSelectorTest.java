@@ -70,7 +70,7 @@ class MomentSelectorTest {
 
     /** The first moment is 90 ms before second 1. */
     @ParameterizedTest
-    @CsvSource({"1090, '', 0", "1091, recorded too late, 0", "1900, recorded too late, 0", "1901, in a gap, 1"})
+    @CsvSource({"1090, '', 0", "1091, recording was delayed, 0", "1900, recording was delayed, 0", "1901, in a gap, 1"})
     void aLateMomentCostsItsSecondAndAVeryLateOneMakesAGap(long millisLater, String refusal, int gaps)
             throws Exception {
         try (MadeBackup made = new MadeBackup(folder(), START.minusMillis(90))) {

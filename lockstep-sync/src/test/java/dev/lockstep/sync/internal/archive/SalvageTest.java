@@ -67,7 +67,8 @@ class SalvageTest {
         assertThat(latest().warnings()).singleElement().asString().contains("FLUSHALL on shard-0", "choose " + at(30));
         assertThat(MadeBackup.data(until(30))).contains(":a 1;", ":b;");
         assertThat(until(59).warnings()).isEmpty();
-        assertThat(until(59).salvageLosses()).contains(AFTER + at(30) + ", and any keys that moved there since");
+        assertThat(until(59).salvageLosses())
+                .contains(AFTER + at(30) + ", and any keys that migrated to that shard after that time");
     }
 
     @ParameterizedTest

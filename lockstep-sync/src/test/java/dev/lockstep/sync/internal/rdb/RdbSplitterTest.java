@@ -413,7 +413,7 @@ class RdbSplitterTest {
         assertThat(reason(Arrays.copyOf(good, 9)))
                 .isEqualTo("unexpected end of the snapshot at byte 9, before the first key");
         assertThat(reason(RdbBytes.of("REDIS0012").octets(243).end()))
-                .startsWith("at byte 9, before the first key: found byte 243");
+                .startsWith("at byte 9, before the first key: found opcode 243");
         assertThat(reason(badChecksum))
                 .isEqualTo(
                         "the checksum at the end of the file does not match, so any value may be corrupt, after the key 'a' (database 0)");
@@ -486,9 +486,9 @@ class RdbSplitterTest {
 
     @ParameterizedTest
     @CsvSource({
-        "REDIS0012, 243, byte 243",
-        "REDIS0014, 242, byte 242",
-        "VALKEY082, 241, byte 241",
+        "REDIS0012, 243, opcode 243",
+        "REDIS0014, 242, opcode 242",
+        "VALKEY082, 241, opcode 241",
         "REDIS0012, 246, a release candidate of Redis 7.0",
         "VALKEY081, 242, a command embedded in the snapshot"
     })

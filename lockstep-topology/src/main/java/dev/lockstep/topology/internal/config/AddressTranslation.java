@@ -61,7 +61,7 @@ record AddressTranslation(List<Entry> entries) implements UnaryOperator<NodeAddr
             Entry entry = new Entry(HostAndPort.parse(sides[0]), HostAndPort.parse(sides[1]));
             if (entry.reached.host.equals(ANY_HOST)) {
                 throw new IllegalArgumentException(
-                        "addressTranslation does not allow * on the right side of =" + FORMAT_HINT);
+                        "addressTranslation does not allow '*' on the right side of '='" + FORMAT_HINT);
             }
             entries.add(entry);
         }

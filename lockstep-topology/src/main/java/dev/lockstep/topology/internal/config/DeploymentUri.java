@@ -108,7 +108,7 @@ public record DeploymentUri(String uri) {
         if (mode == Deployment.Mode.STANDALONE && seeds.size() > 1) {
             throw new IllegalArgumentException("redis:// accepts only one server, but " + seeds.size()
                     + " were specified; use redis-sentinel:// for sentinels,"
-                    + " redis-cluster:// for a cluster, or the option readerEndpoint");
+                    + " redis-cluster:// for a cluster, or the readerEndpoint option for the address of a replica");
         }
         Map<String, String> options = parseOptions(query);
         builder.seeds(seeds);

@@ -228,7 +228,8 @@ public final class DeploymentSelector {
                                     + ", which is reachable again. It is missing the writes made to the other deployment in the meantime"
                             : "every known server was replaced or has been unreachable for " + SILENCE.toSeconds()
                                     + " s. Switching to the new deployment at " + selected.addresses
-                                    + ". If the deployment was not rebuilt, correct the URI and restart this process");
+                                    + ". If the servers were not replaced on purpose, correct the URI and restart"
+                                    + " this process");
             formerIds = knownIds;
         }
         knownIds = new HashSet<>();
@@ -243,7 +244,8 @@ public final class DeploymentSelector {
                         && countSeeds(group) == countSeeds(selected);
                 warnings.accept("ignoring a different deployment found at " + group.addresses
                         + (tied
-                                ? ". The URI lists equally many addresses of both deployments, so Lockstep uses the first one, at "
+                                ? ". The URI lists the same number of addresses for both deployments, so Lockstep"
+                                        + " uses the deployment listed first, at "
                                         + selected.addresses
                                 : "")
                         + ". Correct the URI or its DNS records");

@@ -83,7 +83,7 @@ public record PrimaryDecision(
                     majority.epoch(),
                     observations,
                     nowNanos,
-                    "a majority reports it as the primary in a newer epoch");
+                    "a majority of the sentinels or cluster nodes report it as the primary in a newer epoch");
         }
         // Rule 2.
         NodeState current = observations.node(previous.primary());
@@ -108,7 +108,8 @@ public record PrimaryDecision(
                         majority.epoch(),
                         observations,
                         nowNanos,
-                        "the former primary is still unreachable and a majority reports the new one");
+                        "the former primary is still unreachable and a majority of the sentinels or cluster nodes"
+                                + " report the new one");
             }
         }
         // Rule 4.
@@ -337,7 +338,7 @@ public record PrimaryDecision(
         boolean replaced = observations.histories().isDescendant(previous.replicationId(), replicationId);
         String reason = replaced
                 ? "the primary that replaced it has been unreachable for 10 s"
-                : "it has restarted, or another server now uses its address";
+                : "the server at that address has restarted or been replaced";
         return new PrimaryDecision(
                 accept(node, previous.epoch(), observations, nowNanos, reason).accepted(), reason, replaced);
     }

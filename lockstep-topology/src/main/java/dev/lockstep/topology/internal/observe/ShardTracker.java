@@ -291,18 +291,18 @@ final class ShardTracker {
         } else if (decision.revertsToReplacedPrimary()) {
             LOG.warn(
                     "Shard {}: routing commands to the former primary {} again,"
-                            + " because {}. It is missing the writes made since the failover",
+                            + " because {}. The former primary is missing the writes made since the failover",
                     name,
                     after.primary(),
                     decision.changeReason());
         } else if (decision.changeReason() != null && Objects.equals(after.primary(), before.primary())) {
-            LOG.info("Shard {}: {} is the primary again: {}", name, after.primary(), decision.changeReason());
+            LOG.info("Shard {}: {} is the primary again, because {}", name, after.primary(), decision.changeReason());
         } else if (decision.changeReason() != null) {
             LOG.info(
-                    "Shard {}: the primary is now {} (was {}): {}",
+                    "Shard {}: the primary changed from {} to {}, because {}",
                     name,
-                    after.primary(),
                     before.primary(),
+                    after.primary(),
                     decision.changeReason());
         } else if (after.demoted() && !before.demoted()) {
             LOG.info("Shard {}: {} {}; no primary is known", name, after.primary(), demotionReason());

@@ -100,7 +100,7 @@ final class SlotMapPoller {
     private @Nullable PreferredHosts parseHosts(@Nullable List<Object> slots, @Nullable Throwable error) {
         if (slots == null) {
             LOG.debug(
-                    "CLUSTER SLOTS failed on {}; connecting to the cluster nodes by IP address: {}",
+                    "CLUSTER SLOTS failed on {} ({}); connecting to the cluster nodes by IP address",
                     address,
                     error == null ? "no reply" : error.getMessage());
             return PreferredHosts.NONE;

@@ -205,7 +205,7 @@ final class ClusterSwitchover {
         }
         List<String> remarks = new ArrayList<>();
         if (!rolesSwapped) {
-            remarks.add(oldPrimary + " does not report the replica role yet");
+            remarks.add("The old primary " + oldPrimary + " does not report the replica role yet");
         }
         context.reportProgress(
                 target + " is the primary; writes were paused for " + writeGap.toMillis() + " ms at most");
@@ -296,8 +296,8 @@ final class ClusterSwitchover {
             return objection[0] == null;
         });
         if (!agree) {
-            throw SwitchoverErrors.refused("replica " + target + " " + objection[0] + " after "
-                    + SLOT_AGREEMENT_TIMEOUT.toSeconds() + " s; check its connectivity to the other nodes");
+            throw SwitchoverErrors.refused("after " + SLOT_AGREEMENT_TIMEOUT.toSeconds() + " s, replica " + target + " "
+                    + objection[0] + "; check its connectivity to the other nodes");
         }
     }
 

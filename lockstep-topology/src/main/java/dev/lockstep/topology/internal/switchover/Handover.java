@@ -158,9 +158,11 @@ final class Handover {
         for (NodeAddress candidate : decision.candidates()) {
             ReplicationInfo info = infoByNode.get(candidate);
             descriptions.add(candidate + " is at "
-                    + (info == null ? "an unknown offset" : info.position().brief()));
+                    + (info == null
+                            ? "an unknown offset"
+                            : "offset " + info.position().brief()));
         }
-        return "the primary is at " + finalPosition.brief() + ", " + String.join(", ", descriptions);
+        return "the primary is at offset " + finalPosition.brief() + ", " + String.join(", ", descriptions);
     }
 
     /** Has the sentinel promote a replica. Returns that replica with its INFO as a primary. */
@@ -197,8 +199,9 @@ final class Handover {
         checkNoSentinelSwitched(reason);
         cancelFailover();
         revertLatePromotion(poll, finalPosition);
-        throw failure(reason + ". The failover was cancelled (SENTINEL RESET " + group.name()
-                + "; that sentinel needs a few seconds to rediscover the other servers); check the sentinels' logs");
+        throw failure(reason + ". The failover was cancelled with SENTINEL RESET " + group.name()
+                + ", so " + sentinel + " needs a few seconds to rediscover the other servers."
+                + " Check the sentinels' logs");
     }
 
     private static Map.@Nullable Entry<NodeAddress, ReplicationInfo> findPromoted(
@@ -320,9 +323,10 @@ final class Handover {
             RewriteRisk.assess(oldPrimary)
                     .ifPresentOrElse(
                             risk -> context.warn(
-                                    "The configuration file of " + group.primary()
-                                            + " was not updated, because after CONFIG REWRITE " + risk
-                                            + ". Before restarting the server, point replicaof in that file to the new primary."
+                                    "Skipped CONFIG REWRITE on the old primary " + group.primary()
+                                            + ": after a rewrite, " + risk
+                                            + ". Before restarting the server, point replicaof in its configuration"
+                                            + " file to the new primary."
                                             + " Otherwise it starts as a primary until the sentinels demote it and rewrite the file"),
                             () -> oldPrimary.execute("CONFIG", "REWRITE"));
         } catch (RedisException e) {

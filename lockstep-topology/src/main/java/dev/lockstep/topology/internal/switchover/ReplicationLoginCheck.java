@@ -61,10 +61,11 @@ public final class ReplicationLoginCheck implements ReplicationLoginDecision.Log
         if (!decision.objections().isEmpty()) {
             String alternativeHint = decision.viableSuccessors().isEmpty()
                     ? ""
-                    : "; alternatively, promote " + decision.viableSuccessors().get(0)
-                            + ", from which all nodes can replicate";
+                    : ". All nodes can replicate from "
+                            + decision.viableSuccessors().get(0) + ", so you can promote that replica instead";
             throw SwitchoverErrors.refused(
-                    String.join("; ", decision.objections()) + alternativeHint + ". To fix this, run",
+                    String.join("; ", decision.objections()) + alternativeHint
+                            + ". To fix the replication credentials or permissions, run",
                     decision.fixCommands());
         }
         if (unreadableLoginReason == null) {

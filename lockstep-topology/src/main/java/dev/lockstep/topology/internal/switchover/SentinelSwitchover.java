@@ -137,7 +137,8 @@ final class SentinelSwitchover {
                 : "The switchover failed: " + failure.getMessage();
         if (!manualSteps.isEmpty()) {
             return SwitchoverErrors.leftChanged(
-                    message + ". To undo the remaining changes, run: " + String.join("; ", manualSteps));
+                    message + ". Some temporary changes could not be undone. To undo them manually, run: "
+                            + String.join("; ", manualSteps));
         }
         return failure instanceof SwitchoverException known
                 ? known
@@ -254,7 +255,8 @@ final class SentinelSwitchover {
             Deployment deployment = context.watcher().deployment();
             throw SwitchoverErrors.refused(
                     "cannot check that all nodes can authenticate to the new primary: " + uncheckedReason
-                            + ". To grant the permission, run these commands as a user with ACL SETUSER permission",
+                            + ". To grant the permission that this check requires, run these commands as a user with"
+                            + " ACL SETUSER permission",
                     loginCheck.nodesDenyingConfigGet().stream()
                             .map(node -> AclCommands.grant(deployment, node, "+config|get"))
                             .toList());
@@ -291,7 +293,8 @@ final class SentinelSwitchover {
                     RewriteRisk.assess(context.dataNode(replica))
                             .ifPresent(risk -> context.warn(
                                     "As in any failover, the sentinels will run CONFIG REWRITE on " + replica
-                                            + ". After that, " + risk + ". Check this before restarting the server"));
+                                            + ". After that, " + risk + ". Check for such declarations before"
+                                            + " restarting the server"));
                 }
             } catch (RedisException e) {
                 LOG.info("Cannot determine whether CONFIG REWRITE is safe on {}: {}", replica, e.getMessage());
@@ -372,7 +375,7 @@ final class SentinelSwitchover {
     /** Also runs CONFIG REWRITE, because the sentinels have made the replicas persist the temporary priorities. */
     private void restoreSettings(SwitchoverDecision decision) {
         remarks.addAll(undo.undoAll().stream()
-                .map(step -> "To undo a temporary change, run: " + step)
+                .map(step -> "A temporary change could not be undone. To undo it manually, run: " + step)
                 .toList());
         for (NodeAddress replica : decision.priorityChanges().keySet()) {
             try {

@@ -65,7 +65,8 @@ final class SuccessorCheck {
             throw SwitchoverErrors.refused(
                     String.join("; ", objections)
                             + ". To proceed anyway, add --accept-differences (in Java: acceptDifferences)"
-                            + ". These commands fix the problem until the server restarts (run lockstep doctor for a permanent fix)",
+                            + ". Run lockstep doctor to see a permanent fix. To fix the problem until the server"
+                            + " restarts, run these commands",
                     fixCommands);
         }
     }
@@ -99,7 +100,7 @@ final class SuccessorCheck {
             idle.removeAll(connectedUsers(current.address));
         } catch (RedisException e) {
             idle.clear(); // any of them may be connected
-            usageNote = "the user may be connected; the check failed: " + e.getMessage();
+            usageNote = "the user may be connected (cannot list the connected users: " + e.getMessage() + ")";
         }
         for (String user : lockedOut) {
             String message = "user " + user + " would be unable to authenticate to " + candidate.address
@@ -113,8 +114,9 @@ final class SuccessorCheck {
                 boolean hasQuote = current.usersAndModules.usersWithQuotes().contains(user);
                 objections.add(message + ", and " + usageNote
                         + (hasQuote
-                                ? ". The user's definition contains a quote character: without an"
-                                        + " aclfile, a server with this user fails to start after CONFIG REWRITE"
+                                ? ". Copy this user only to a server that uses an aclfile: the user's ACL rules"
+                                        + " contain a quote character, which otherwise prevents a restart after"
+                                        + " CONFIG REWRITE"
                                 : ""));
                 fixCommands.add(hasQuote ? ShellText.decision(copyCommand) : copyCommand);
             }

@@ -145,8 +145,8 @@ record SwitchoverDecision(
             candidates.add(replica);
         }
         if (candidates.isEmpty()) {
-            throw SwitchoverErrors.refused("all replicas of " + group.name() + " (" + group.replicas()
-                    + ") have replica-priority 0, so they must never be promoted");
+            throw SwitchoverErrors.refused("all replicas of " + group.name() + " have replica-priority 0, so none can"
+                    + " be promoted; set a nonzero priority on one of " + group.replicas());
         }
         return candidates;
     }
@@ -177,10 +177,10 @@ record SwitchoverDecision(
             if (flagging != null) {
                 throw SwitchoverErrors.refused(
                         messagePrefix + "sentinel " + flagging.address() + " flags replica " + successor
-                                + " as down although it is reachable from this host, and would still do so"
-                                + " after a switchover. If the network between them works, the sentinel's"
-                                + " credentials (auth-user, auth-pass) are valid on the primary but not on"
-                                + " the replica. To copy the primary's ACL users to the replica, run",
+                                + " as down, although this host can reach the replica. The flag would remain after a"
+                                + " switchover. Unless the network between the sentinel and the replica is down, the"
+                                + " replica is rejecting the sentinel's credentials (auth-user, auth-pass). To copy"
+                                + " the primary's ACL users to the replica, run",
                         List.of(AclCommands.copyUsers(group.cli(), group.primary(), successor)));
             }
         }

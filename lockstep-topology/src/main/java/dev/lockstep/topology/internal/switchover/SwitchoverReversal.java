@@ -48,8 +48,8 @@ record SwitchoverReversal(
                                     + describeFixes(loginsAtNewPrimary));
                 } catch (SwitchoverException e) {
                     if (e.changed()) {
-                        return SwitchoverErrors.leftChanged(
-                                "A rollback of the switchover was attempted because " + reason + ". " + e.getMessage());
+                        return SwitchoverErrors.leftChanged("A rollback of the switchover was attempted because "
+                                + reason + ". The rollback" + " ended with an error: " + e.getMessage());
                     }
                     obstacle = String.valueOf(e.getMessage());
                 } catch (RedisException e) {
@@ -91,8 +91,9 @@ record SwitchoverReversal(
             return "To let all nodes replicate from " + newPrimary + ", run:\n  "
                     + String.join("\n  ", loginsAtNewPrimary.fixCommands());
         }
-        return "If the logs contain \"Unable to AUTH\", set masteruser and"
-                + " masterauth on those servers to credentials that " + newPrimary
-                + " accepts. For the commands, run lockstep doctor as a user with CONFIG GET permission";
+        return "Search the server log on " + describeNodes() + " for \"Unable to AUTH\". Where it appears, set"
+                + " masteruser and masterauth to credentials that " + newPrimary
+                + " accepts. To get the commands that set them, run lockstep doctor as a user with CONFIG GET"
+                + " permission";
     }
 }

@@ -140,8 +140,8 @@ final class TlsFiles {
             throws GeneralSecurityException {
         if (!certFile.equals(keyFile)) {
             throw new GeneralSecurityException(
-                    "the file is not in PEM format; expected -----BEGIN PRIVATE KEY-----, or a key store"
-                            + " (.p12, .pfx) that contains the certificate, with certFile unset");
+                    "the file is not in PEM format; expected -----BEGIN PRIVATE KEY-----. If it is a key store"
+                            + " (.p12, .pfx), omit certFile: the certificate is read from the key store");
         }
         char[] secret = password == null ? new char[0] : password.toCharArray();
         KeyStore store;

@@ -45,8 +45,8 @@ class ProblemTest {
                 .returns(false, Problem::permanent)
                 .returns(ProblemCause.OTHER, Problem::cause)
                 .returns(
-                        "the server closes new connections, like a proxy without a backend; if the server requires"
-                                + " TLS, use a TLS scheme such as rediss://",
+                        "the server closes new connections (it may be a proxy with no available backend);"
+                                + " if the server requires TLS, use a TLS scheme such as rediss://",
                         Problem::text);
     }
 

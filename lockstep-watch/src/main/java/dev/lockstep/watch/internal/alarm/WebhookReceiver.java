@@ -125,7 +125,7 @@ public final class WebhookReceiver implements AlarmReceiver {
                     .strip();
             if (value.isEmpty()) {
                 throw new IllegalArgumentException(
-                        option + " " + text + ": the environment variable is not set or is empty");
+                        option + " " + text + " refers to an environment variable that is not set or is empty");
             }
             return () -> value;
         }

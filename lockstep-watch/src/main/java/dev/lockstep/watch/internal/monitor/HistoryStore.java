@@ -157,8 +157,8 @@ public final class HistoryStore implements AutoCloseable {
         try {
             Header header = Json.MAPPER.readValue(bytes, Header.class);
             if (header != null && header.format > FORMAT_VERSION) {
-                throw new IOException("written by a newer Lockstep version in format " + header.format + ", expected "
-                        + FORMAT_VERSION);
+                throw new IOException("written by a newer Lockstep version in format " + header.format
+                        + "; this version supports format " + FORMAT_VERSION);
             }
             return Json.MAPPER.readValue(bytes, Stored.class);
         } catch (JacksonException damaged) {

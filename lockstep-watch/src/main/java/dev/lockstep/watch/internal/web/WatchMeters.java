@@ -52,7 +52,7 @@ public final class WatchMeters {
             entry("replica.lag.bytes", "Replication lag of the replica in bytes"),
             entry("replica.lag.seconds", "Replication lag of the replica in seconds (lower bound)"),
             entry("sync.up", "1 if the sync job is reachable"),
-            entry("sync.member.up", "1 if exactly one process is reachable for this member of the sync job"),
+            entry("sync.member.up", "1 if exactly one sync process with this --member index is reachable"),
             entry("sync.lag.bytes", "Bytes of the source's replication stream not yet applied to the target"),
             entry("sync.lag.seconds", "Age of the oldest write not yet applied to the target"),
             entry("verify.different", "Number of keys that differed in the sync job's last verification"),
