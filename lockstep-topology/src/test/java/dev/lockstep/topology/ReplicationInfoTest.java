@@ -116,7 +116,7 @@ class ReplicationInfoTest {
         assertThatThrownBy(() -> ReplicationInfo.parse(text))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("INFO replication")
-                .hasMessageContaining("expected");
+                .hasMessageMatching("(?s).*; (expected|check that) .*");
     }
 
     @ParameterizedTest

@@ -12,7 +12,7 @@ class ServerConnectionTest {
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
             NOPERM no permissions to run dump | ; grant the user permission to run DUMP
-            NOPERM No permissions to access a key | '; grant the user access to the data keys and to Lockstep's metadata keys (~lockstep:*)'
+            NOPERM No permissions to access a key | '; grant the user access to the data keys and to Lockstep''s metadata keys (~lockstep:*)'
             EXECABORT Transaction discarded because of: NOPERM no permissions to run exec | ''
             ERR syntax error | ''
             """)

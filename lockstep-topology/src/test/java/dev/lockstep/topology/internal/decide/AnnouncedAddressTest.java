@@ -39,7 +39,7 @@ class AnnouncedAddressTest {
     void a_loopback_address_of_servers_elsewhere_leads_nowhere() {
         assertThat(problem("127.0.0.1", "redis-cluster://:x@10.0.0.1:7000"))
                 .startsWith(WHY)
-                .contains("unreachable from this host", "addressTranslation");
+                .contains("reachable only from its own host", "addressTranslation");
         assertThat(problem("127.0.0.1", "redis-cluster://a:1,localhost:7000")).isEqualTo(WHY);
     }
 }

@@ -91,7 +91,10 @@ class DeploymentSelectorTest {
         nowNanos += SEED_TIMEOUT_NANOS;
         switchesAt(theirs("c"), ours("b"));
 
-        assertThat(warnings).singleElement().asString().contains("at [c:1]", "uses the first one, at [b:1]");
+        assertThat(warnings)
+                .singleElement()
+                .asString()
+                .contains("at [c:1]", "uses the deployment listed first, at [b:1]");
     }
 
     private static MemberList node(String host, String... ids) {
