@@ -137,7 +137,7 @@ class KeywiseIT {
             assertThat(between(source, target).preflight().findings())
                     .noneMatch(finding -> finding.weight() == Preflight.Weight.FAILS)
                     .anyMatch(finding -> finding.message()
-                            .contains("copied key by key. Changed keys are detected with CLIENT TRACKING"));
+                            .contains("copy key by key. Changed keys are detected with CLIENT TRACKING"));
             try (Sync sync = between(source, target).start()) {
                 followsEveryKindOfChange(sync, source, target);
 

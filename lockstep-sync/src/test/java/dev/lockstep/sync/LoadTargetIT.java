@@ -208,7 +208,7 @@ class LoadTargetIT {
         assertThat(with(Existing.REPLACE, load).run().warnings())
                 .singleElement()
                 .asString()
-                .contains("[v2]");
+                .contains("'v2'");
         assertThat(server.command("FCALL", "checkout", "0")).isEqualTo("v1");
         assertThat((List<?>) server.command("FUNCTION", "LIST")).hasSize(2);
 

@@ -180,7 +180,7 @@ class PreflightIT {
             source.primary().command("ACL", "SETUSER", "some", "+psync");
             assertThat(texts(settings(from, to).preflight(), Preflight.Weight.WARNING))
                     .anyMatch(
-                            text -> text.contains("user 'some' is not allowed to run dump, memory: a key that diverges")
+                            text -> text.contains("user 'some' is not allowed to run dump, memory. If a key diverges")
                                     && text.endsWith("SETUSER: +dump +memory"));
 
             // Without the right to ACL DRYRUN, a discarded transaction shows the missing rights.
@@ -212,7 +212,7 @@ class PreflightIT {
                         .endsWith("Stop that process first");
             }
             assertThat(texts(settings.preflight(), Preflight.Weight.OK))
-                    .contains("saved progress from an earlier sync, so sync will resume");
+                    .contains("The target has saved progress from an earlier sync, so sync will resume from there");
             assertThat(texts(settings.include("a*").preflight(), Preflight.Weight.FAILS))
                     .singleElement()
                     .asString()

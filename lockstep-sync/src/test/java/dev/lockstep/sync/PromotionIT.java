@@ -545,7 +545,7 @@ class PromotionIT {
             try (Sync ofBlog = Copies.inStep(
                     Copies.slow(blog, target, spool).copyName("blog").mapPrefix("", "blog:"), BOUND)) {
                 stopWhileLagging(ofShop, shop, target);
-                assertThatThrownBy(() -> run(Promotion.of(at(target)))).hasMessageContaining("[blog, shop]");
+                assertThatThrownBy(() -> run(Promotion.of(at(target)))).hasMessageContaining("blog, shop");
 
                 PromotionResult result = run(Promotion.of(at(target)).copyName("shop"));
                 Instant time = Objects.requireNonNull(result.promotedAt());

@@ -39,12 +39,9 @@ final class BackupHealthReporter {
         boolean isHealthy = latestRestorable != null
                 && latestRestorable.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
         if (isHealthy && !wasHealthy) {
-            events.accept("The backup is sound: "
-                    + (hasBeenHealthy
-                            ? "restore points are being recorded again, as of "
-                            : "it can already be restored up to ")
-                    + latestRestorable
-                    + (hasBeenHealthy ? "" : ". Later restore points are added until this command exits"));
+            events.accept(hasBeenHealthy
+                    ? "The backup is sound: restore points are being recorded again, as of " + latestRestorable
+                    : "The backup is sound: it can be restored, and gains restore points while this command runs");
             hasBeenHealthy = true;
         } else if (!isHealthy && stalledAt != null && !stalledAt.equals(latestRestorable)) {
             warnings.accept("The backup lags behind the source by more than " + MomentLimits.MAX_WRITE_DELAY.toSeconds()
