@@ -107,6 +107,15 @@ final class ClusterForecast {
                         : Message.of("doctor.failover.cluster.after-timeout"));
     }
 
+    /** The time since the primary's last reply to the node that has missed it for longest. */
+    static long outageMillis(ObservedFacts facts, ShardServers shard) {
+        return observersOf(facts, shard).stream()
+                .filter(each -> each.line.pongReceivedMillis() > 0)
+                .mapToLong(each -> each.nowMillis - each.line.pongReceivedMillis())
+                .max()
+                .orElse(0);
+    }
+
     /** What each node reports about the owner of the shard's slots. */
     private static List<Observer> observersOf(ObservedFacts facts, ShardServers shard) {
         return shard.shard().slots().stream()

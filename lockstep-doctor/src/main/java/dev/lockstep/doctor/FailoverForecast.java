@@ -32,6 +32,9 @@ record FailoverForecast(Kind kind, Message advice) {
     /** Longer than Sentinel's election timeout. After a failed election the next one is minutes away. */
     static final long OVERDUE_MILLIS = 15_000;
 
+    /** INFO counts whole seconds, and the servers are queried at different moments. */
+    private static final long LINK_SLACK_MILLIS = 2_000;
+
     /** Empty if the shard has a primary, or if no failure detector could be queried, as without Sentinel or Cluster. */
     static Optional<FailoverForecast> of(ObservedFacts facts, ShardServers shard) {
         Server primary = shard.primary();
@@ -60,9 +63,24 @@ record FailoverForecast(Kind kind, Message advice) {
                         of(facts, shard).map(FailoverForecast::kind).orElse(Kind.UNDETECTED));
             }
         }
-        return findings.map(finding -> isConsequence(finding, kinds)
+        return findings.map(finding -> isConsequence(finding, kinds) && !isOlderThanOutage(facts, finding)
                 ? finding.withFix(Message.of("doctor.failover.consequence")).awaitingFailover()
                 : finding);
+    }
+
+    /** A replica that lost its link before the primary failed has stale data, which the operator must know. */
+    private static boolean isOlderThanOutage(ObservedFacts facts, Finding finding) {
+        return finding.code().equals("replica-behind")
+                && facts.shards().stream()
+                        .filter(shard -> !shard.hasReachablePrimary())
+                        .anyMatch(shard -> shard.replicas().stream()
+                                .filter(replica -> replica.where().name().equals(finding.where()))
+                                .anyMatch(replica -> replica.hasNeverSynced()
+                                        || 1_000 * replica.info().number("master_link_down_since_seconds", 0)
+                                                        - LINK_SLACK_MILLIS
+                                                > (facts.isCluster()
+                                                        ? ClusterForecast.outageMillis(facts, shard)
+                                                        : SentinelForecast.outageMillis(facts))));
     }
 
     /** @param kinds the forecast for each shard that is in an outage */

@@ -82,9 +82,10 @@ final class OutageFixes {
         }
         List<Message> lines = finding.text().fix().split(Separator.LINE).toList();
         FixText steps = lines.stream().skip(1).map(FixText::of).collect(FixText.joining());
-        return finding.withFix(FixText.of(lines.get(0))
-                .addOptIn(Message.of("doctor.outage.may-promote"), steps)
-                .toMessage());
+        return finding.withFix(
+                FixText.of(Message.join(Separator.PERIOD, lines.get(0), Message.of("doctor.outage.change-later")))
+                        .addOptIn(Message.of("doctor.outage.may-promote"), steps)
+                        .toMessage());
     }
 
     private static Optional<FixText> manualSteps(ObservedFacts facts, ShardServers shard) {

@@ -109,6 +109,14 @@ final class SentinelForecast {
                                 facts.electorate().countMessage()));
     }
 
+    /** The time since the primary's last valid reply. A sentinel that started later reports less. */
+    static long outageMillis(ObservedFacts facts) {
+        return facts.sentinels().stream()
+                .mapToLong(sentinel -> sentinel.masterFields().number("last-ok-ping-reply", 0))
+                .max()
+                .orElse(0);
+    }
+
     private static boolean missesPrimary(Sentinel sentinel) {
         return hasFlag(sentinel, "s_down")
                 || hasFlag(sentinel, "disconnected")

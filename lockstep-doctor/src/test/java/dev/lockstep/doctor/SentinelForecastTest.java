@@ -5,6 +5,7 @@ import static dev.lockstep.doctor.Given.settings;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.topology.ShellText;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** The advice for a dead primary, by what the sentinels report. Their down-after-milliseconds is 5000, and their quorum 2. */
@@ -89,6 +90,7 @@ class SentinelForecastTest {
                         .cure("nobody-may-take-over")
                         .lines())
                 .contains("# " + command)
+                .anyMatch(line -> line.startsWith("Set replica-priority to 100. Not while a primary is down"))
                 .noneMatch(ShellText::isCommand);
     }
 
@@ -102,8 +104,23 @@ class SentinelForecastTest {
         assertThat(fix.lines().findFirst())
                 .get()
                 .asString()
-                .contains("Start the missing sentinels", "Do not restart a primary without persistence");
+                .contains("Start the missing sentinels", "safe only if it uses the AOF");
         assertThat(fix).contains("has not synced since it started, and has 0 keys");
+    }
+
+    @Test
+    void aReplicaThatWasDisconnectedBeforeTheOutageIsShown() {
+        for (String seconds : List.of("3", "60")) {
+            Given given = Given.group()
+                    .silentPrimary()
+                    .replica(info("master_link_status", "down", "master_link_down_since_seconds", seconds), settings());
+
+            assertThat(sentinels(given, "", "master,disconnected", "last-ok-ping-reply", "3400")
+                            .found())
+                    .filteredOn(finding -> finding.code().equals("replica-behind"))
+                    .singleElement()
+                    .returns(seconds.equals("3"), Finding::awaitsFailover);
+        }
     }
 
     @Test

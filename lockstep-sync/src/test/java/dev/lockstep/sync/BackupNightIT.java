@@ -156,7 +156,8 @@ class BackupNightIT {
             assertThatThrownBy(
                             Restore.latest(folder).to(uri(source)).with(settings -> settings.existing(Existing.KEEP))
                                     ::run)
-                    .hasMessageContainingAll("open (migrating or importing) slots: " + slot, "--cluster fix", "unchanged");
+                    .hasMessageContainingAll(
+                            "open (migrating or importing) slots: " + slot, "--cluster fix", "unchanged");
             for (Restore moment : List.of(Restore.latest(folder), Restore.named(folder, "open"))) {
                 moment.to(uri(target))
                         .with(settings -> settings.existing(Existing.WIPE))

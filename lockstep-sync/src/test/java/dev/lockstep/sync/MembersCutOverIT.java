@@ -90,7 +90,7 @@ class MembersCutOverIT {
                 source.primary(16_000).command("SET", OF_LAST_MEMBER, "again");
 
                 all.get(1).close();
-                assertThatThrownBy(order::give).hasMessageContaining("(member) 1/3 is not running");
+                assertThatThrownBy(order::give).hasMessageContaining("--member 1/3 is not running");
                 all.each().set(1, settings.member(new Member(1, 3)).start());
                 takeOrders(all.get(1), source, target, line -> {});
 

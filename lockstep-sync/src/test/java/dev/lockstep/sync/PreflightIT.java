@@ -179,9 +179,8 @@ class PreflightIT {
 
             source.primary().command("ACL", "SETUSER", "some", "+psync");
             assertThat(texts(settings(from, to).preflight(), Preflight.Weight.WARNING))
-                    .anyMatch(
-                            text -> text.contains("user 'some' is not allowed to run dump, memory. If a key diverges")
-                                    && text.endsWith("SETUSER: +dump +memory"));
+                    .anyMatch(text -> text.contains("user 'some' is not allowed to run dump, memory. If a key diverges")
+                            && text.endsWith("SETUSER: +dump +memory"));
 
             // Without the right to ACL DRYRUN, a discarded transaction shows the missing rights.
             for (LocalDeployment each : List.of(source, target)) {

@@ -367,7 +367,8 @@ class VerifyKindsIT {
         cluster.primaries().forEach(server -> server.command("ACL", "SETUSER", "reader", "-hscan"));
         assertThatThrownBy(verify::run)
                 .isInstanceOf(SyncException.class)
-                .hasMessageContainingAll("Cannot read the target redis-cluster://reader:***@", "hscan", "grant the user +hscan");
+                .hasMessageContainingAll(
+                        "Cannot read the target redis-cluster://reader:***@", "hscan", "grant the user +hscan");
     }
 
     @Test

@@ -39,9 +39,10 @@ final class BackupHealthReporter {
         boolean isHealthy = latestRestorable != null
                 && latestRestorable.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
         if (isHealthy && !wasHealthy) {
-            events.accept(hasBeenHealthy
-                    ? "The backup is sound: restore points are being recorded again, as of " + latestRestorable
-                    : "The backup is sound: it can be restored, and gains restore points while this command runs");
+            events.accept(
+                    hasBeenHealthy
+                            ? "The backup is sound: restore points are being recorded again, as of " + latestRestorable
+                            : "The backup is sound: it can be restored, and gains restore points while this command runs");
             hasBeenHealthy = true;
         } else if (!isHealthy && stalledAt != null && !stalledAt.equals(latestRestorable)) {
             warnings.accept("The backup lags behind the source by more than " + MomentLimits.MAX_WRITE_DELAY.toSeconds()
