@@ -130,7 +130,7 @@ public final class DatabaseCosts {
         }
         if (isChosen(load + 1)) {
             results.compare(
-                    "one key with " + WRITES_PER_SECOND + " writes a second, " + MAX_CALLERS + " readers",
+                    "one key with " + WRITES_PER_SECOND + " writes/s, " + MAX_CALLERS + " readers",
                     COLUMNS,
                     List.of(caches.get(0), ProductCache.none(products)),
                     ProductCache::name,

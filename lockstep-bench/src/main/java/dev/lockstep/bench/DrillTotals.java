@@ -118,7 +118,7 @@ public final class DrillTotals {
                                 .count()))
                         .toList());
         row(
-                "Extra recovery time vs. no cache after a single fault, ms (max)",
+                "Recovery delay added by the cache, ms (max for a single fault)",
                 lockstepCaches.keySet().stream()
                         .map(cache -> maxRecoveryDelay(faults, cache))
                         .toList());

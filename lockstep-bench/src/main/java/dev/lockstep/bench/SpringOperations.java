@@ -124,7 +124,7 @@ public final class SpringOperations {
                 out.println();
                 if (!stillCompiling.isEmpty()) {
                     out.println("The warm-up reached its limit of " + options.number("--jit")
-                            + " s while the JIT compiler was still busy. Affected rows: "
+                            + " s while the JIT compiler was still busy. Affected results: "
                             + String.join("; ", stillCompiling) + ".\n");
                 }
             }

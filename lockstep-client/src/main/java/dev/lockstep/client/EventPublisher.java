@@ -104,11 +104,11 @@ final class EventPublisher implements Events {
             counters.rollbacks.increment();
             Rollback rollback = new Rollback(shard, session, seen, replicationId);
             log.debug(
-                    "Shard {}: possible rollback. The new primary (replication ID {}) may not have {}, which {} had"
+                    "Shard {}: possible rollback. The new primary (replication ID {}) may have lost {}, which {} had"
                             + " already seen",
                     shard,
                     replicationId,
-                    seen == null ? "the latest writes" : "offset " + seen.brief(),
+                    seen == null ? "the latest writes" : "writes up to offset " + seen.offset(),
                     session == null ? "this client" : "a session");
             notifyListeners(listener -> listener.onRollback(rollback));
         };

@@ -81,8 +81,8 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
             summary += ". Up to " + count(forgotten, "earlier write") + " with unknown keys may also have been lost";
         }
         if (confirmedToo) {
-            summary += ". Even fully replicated writes may be missing, because a server restarted with older data,"
-                    + " slots had just moved to the shard, or the new primary's replication history is unknown";
+            summary += ". Even fully replicated writes may be missing. Possible causes: a restart with older data,"
+                    + " a recent slot migration, or a new primary with an unknown replication history";
         }
         return summary;
     }

@@ -133,7 +133,8 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         if (!view.policy().readsReplicas()) {
             throw new IllegalArgumentException(
                     "A near cache cannot guarantee Consistency.primary(): the invalidation may arrive after the"
-                            + " reply to a write. Use session(), replica(), or reading(Consistency.boundedStaleness(…))");
+                            + " reply to a write. Create it on Lockstep.session(), Lockstep.replica() or"
+                            + " View.reading(Consistency.boundedStaleness(…))");
         }
         TrackedReads<K, V> reads = new TrackedReads<>(view, commandFactory, entries, lease, maxAge);
         reads.core.routes.addNearCache(reads.invalidationListener);

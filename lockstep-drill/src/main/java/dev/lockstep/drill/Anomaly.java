@@ -20,8 +20,8 @@ public enum Anomaly {
             "The primary returned a value older than a confirmed write, and no failover explains it."),
     CONFIRMED_WRITE_LOST(
             "confirmed write lost",
-            "A write was lost after all replicas had confirmed it, or after one replica had confirmed it and only"
-                    + " the primary failed."),
+            "A write was lost that should have survived: either all replicas had confirmed it, or one"
+                    + " replica had confirmed it and only the primary failed."),
     LOST_IN_SWITCHOVER("lost in a switchover", "A write acknowledged during a planned switchover was lost."),
     LOSS_NOT_REPORTED("loss not reported", "An acknowledged write was lost, and the client did not report the loss."),
     LOSS_MADE_UP(

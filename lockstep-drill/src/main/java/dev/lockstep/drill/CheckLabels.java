@@ -37,9 +37,11 @@ final class CheckLabels {
                 "values read from the target that the source never had";
             case "thawed members that did not give way to their successor" ->
                 "paused sync processes that did not exit after being replaced";
-            case OTHER_MODE + "told by CLIENT TRACKING" -> "sync processes that did not use CLIENT TRACKING";
-            case OTHER_MODE + "told by keyspace events" -> "sync processes that did not use keyspace notifications";
-            case OTHER_MODE + "in rounds" -> "sync processes that did not use periodic scans";
+            case OTHER_MODE + "told by CLIENT TRACKING" ->
+                "sync processes that failed to fall back to CLIENT TRACKING";
+            case OTHER_MODE + "told by keyspace events" ->
+                "sync processes that failed to fall back to keyspace notifications";
+            case OTHER_MODE + "in rounds" -> "sync processes that failed to fall back to periodic scans";
             default -> name.replace("renewed keys that differ", "mismatched keys with a renewed TTL");
         };
     }

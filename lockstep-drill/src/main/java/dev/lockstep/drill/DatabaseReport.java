@@ -20,15 +20,15 @@ public final class DatabaseReport {
     private static final int SETTINGS_COLUMNS = 3;
 
     private static final String VERDICT_EXPLANATION =
-            "VALID: the cache met its consistency guarantee, with enough evidence to confirm it. INVALID: the"
-                    + " guarantee was violated, or writers never recovered; see the evidence below. UNKNOWN: no"
-                    + " violation was found, but there is too little evidence, or the cache may have avoided"
-                    + " violations by rejecting calls. In \"never older\" mode, a read sees every commit that"
-                    + " completed before the read started. In \"soon equal\" mode, a read sees a commit once the"
-                    + " writer has invalidated the cache, with two exceptions: the writer crashes before"
-                    + " invalidating, or a failover loses the invalidation. After such a failover, a process may read"
-                    + " stale values until it receives its first reply from the new primary. The"
-                    + " baseline caches make no guarantees; for comparison, they are checked against \"never older\".";
+            "VALID: the cache met its consistency guarantee, with enough evidence to confirm it. INVALID:"
+                    + " the guarantee was violated, or writers never recovered; see the evidence below. UNKNOWN: no"
+                    + " violation was found, but there is too little evidence, or too many calls failed. The"
+                    + " guarantee depends on the cache's mode. In \"never older\" mode, a read sees every commit"
+                    + " that completed before the read started. In \"soon equal\" mode, a read sees a commit once"
+                    + " the writer has invalidated the cache. Stale reads are therefore allowed if the writer"
+                    + " crashes before invalidating. They are also allowed if a failover loses the invalidation,"
+                    + " until the reading process gets its first reply from the new primary. The baseline caches"
+                    + " make no guarantees; for comparison, they are checked against \"never older\".";
 
     private static final String REPRODUCIBILITY_NOTE =
             "The seed determines the fault schedule and each thread's sequence of operations. Server and thread"

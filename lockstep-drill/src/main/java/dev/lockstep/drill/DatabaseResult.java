@@ -185,10 +185,11 @@ public record DatabaseResult(
         }
         table.addStatistic(
                 "extra writer recovery time vs. no cache",
-                "How much longer writers took to recover from a database fault with this cache than without a cache,"
-                        + " in the worst case. Expected to be under 2 s on an idle machine; does not affect the"
-                        + " verdict. Recovery ends when every writer has completed two transactions and no longer"
-                        + " stalls. Overlapping faults are included only if recovery was slow.",
+                "The longest extra time that writers needed to recover from a database fault, compared"
+                        + " with writers that use no cache. Expect less than 2 s on an idle machine. Does not affect"
+                        + " the verdict. Writers have recovered once each has completed two transactions and no"
+                        + " longer stalls. A fault that overlapped another is ignored, unless writers also missed"
+                        + " the 2 s recovery target.",
                 this::formatMaxRecoveryDelay);
         table.addCount(
                 "  transactions still failing after 2 s",
@@ -196,9 +197,9 @@ public record DatabaseResult(
                 cache -> cache.figures().refused());
         table.addCount(
                 "permitted stale reads",
-                "The read missed an earlier commit, but the cache had not been invalidated yet, the value was"
-                        + " within the configured maximum staleness, or a failover had just lost the"
-                        + " invalidation.",
+                "Stale reads that the cache's guarantee allows, so they are not violations. A stale read"
+                        + " is allowed while the invalidation is still pending, within the configured maximum"
+                        + " staleness, or just after a failover has lost the invalidation.",
                 cache -> cache.figures().allowed());
         table.addCount("reads", cache -> cache.figures().reads());
         table.addStatistic(
@@ -214,8 +215,9 @@ public record DatabaseResult(
                 cache -> cache.figures().fromReplica());
         table.addCount(
                 "    stale, but exempt",
-                "Stale values that do not count as violations. They were read either by an older Lockstep version, or"
-                        + " by a \"soon equal\" cache whose process could reach only the database replica.",
+                "Stale reads from a database replica that do not count as violations. Two cases are"
+                        + " exempt: an older Lockstep version made the read, or a cache in \"soon equal\" mode could"
+                        + " not reach the database primary.",
                 cache -> cache.figures().excused());
         table.addCount(
                 "values refreshed before expiry", cache -> cache.figures().refreshes());

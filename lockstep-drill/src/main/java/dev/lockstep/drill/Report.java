@@ -19,9 +19,9 @@ public final class Report {
     private static final String VERDICT_EXPLANATION =
             "VALID: all guarantees held, with enough evidence to confirm it. INVALID: a guarantee was violated; see"
                     + " the evidence below. UNKNOWN: no violation was found, but fewer than 200 calls ran during one"
-                    + " of the faults, or other evidence is missing. Lost writes affect the verdict only if they"
-                    + " violate the guarantee of durable writes. A baseline client does not make these guarantees:"
-                    + " its column shows what the same application experiences without them. A dash means that"
+                    + " of the faults, or other evidence is missing. A failover can lose unreplicated writes; that"
+                    + " alone is not a violation. The baseline clients, shown for comparison, run the same"
+                    + " workload but do not make Lockstep's guarantees. A dash means that"
                     + " there was nothing to check, for example because the client does not use the feature.";
 
     private static final String REPRODUCIBILITY_NOTE =

@@ -171,7 +171,7 @@ final class ProcessReaper implements AutoCloseable {
             pipe.write(line.toString().getBytes(UTF_8));
             pipe.flush();
         } catch (IOException e) {
-            LOG.debug("The cleanup process for {} has exited; its replacement will get the process list", folder, e);
+            LOG.debug("The cleanup process for {} has exited; resending the server PIDs after it restarts", folder, e);
         }
     }
 

@@ -192,7 +192,8 @@ final class Relay implements Peer.Listener {
     public void onBytes(Peer peer, ByteBuf bytes) {
         if (peer == server) {
             if (ByteBufUtil.equals(bytes, bytes.readerIndex(), WRONGPASS, 0, WRONGPASS.readableBytes())) {
-                logRejection("the primary returned WRONGPASS. In the primary's ACL LOG, this client appears as "
+                logRejection("the primary returned WRONGPASS. Check the client's credentials. The primary's ACL LOG"
+                        + " lists this connection under the address "
                         + peer.localAddress());
             }
             onReplies(bytes);

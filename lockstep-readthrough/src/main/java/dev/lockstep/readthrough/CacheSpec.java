@@ -274,8 +274,9 @@ public final class CacheSpec<V> {
         if (followSpec != null && agreement != Agreement.NEVER_OLDER) {
             throw new IllegalArgumentException(
                     "A cache with the follow rules " + followSpec.describeRules() + " requires the consistency level"
-                            + " never-older, but uses "
-                            + agreement.id() + ". Only never-older caches detect evictions lost in a Redis failover");
+                            + " 'never-older', but uses '"
+                            + agreement.id() + "'. Only 'never-older' caches detect evictions lost in a Redis"
+                            + " failover");
         }
         if (times.refreshAhead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
             throw new IllegalArgumentException("refreshAhead (" + format(times.refreshAhead)
@@ -283,7 +284,8 @@ public final class CacheSpec<V> {
                     + "); otherwise values would be reloaded constantly");
         }
         if (near != null && agreement == Agreement.NEVER_OLDER && near.lease().compareTo(NearLease.MAX_DURATION) > 0) {
-            throw new IllegalArgumentException("The near cache lease is " + format(near.lease())
+            throw new IllegalArgumentException("The near cache lease (how long it may serve a key after its deletion"
+                    + " in Redis) is " + format(near.lease())
                     + ", but must be at most "
                     + format(NearLease.MAX_DURATION)
                     + ", because every transaction that changes the cache waits that long. Shorten the lease, or use"

@@ -184,8 +184,8 @@ public final class CachedDatabase implements AutoCloseable {
             throw new DatabaseException("Cannot create a cache with the consistency level never-older on this Redis"
                     + " endpoint. "
                     + Promise.describe(Map.of(Promise.DATABASE_CACHE, reason))
-                    + " Use the weaker consistency level soon-equal, or an endpoint that reports its replication"
-                    + " state.");
+                    + " Use an endpoint that reports its replication state, or the level 'soon-equal', which allows"
+                    + " briefly stale reads.");
         }
         redisAccepted = true;
     }

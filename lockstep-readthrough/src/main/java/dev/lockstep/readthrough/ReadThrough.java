@@ -357,9 +357,10 @@ public final class ReadThrough<K, V> {
     private void warnIfNeverOlder() {
         if (invalidator != null) {
             warnings.warnOnce(
-                    "changed() was called on the cache '{}', whose consistency level is never-older. Use changed() only"
-                            + " for changes made outside the application. In a transaction, call changing(connection,"
-                            + " keys) before the commit; otherwise stale values may remain until they expire",
+                    "changed() was called on the cache '{}', which may leave stale values until they expire. If this"
+                            + " application changes the rows, call changing(connection, keys) before the commit"
+                            + " instead. With the consistency level 'never-older', changed() is only for changes made"
+                            + " outside the application",
                     keyspace);
         }
     }

@@ -107,7 +107,7 @@ class PresetIT {
         preset(server, "lockstep.defaults=3")
                 .run(application -> assertThat(application)
                         .getFailure()
-                        .hasStackTraceContaining("lockstep.defaults is '3'; expected 2"));
+                        .hasStackTraceContaining("lockstep.defaults is '3'; expected 1 (the original defaults) or 2"));
     }
 
     @ParameterizedTest

@@ -59,7 +59,8 @@ public final class SyncSettings {
     public SyncSettings spoolBytes(long maxBytes) {
         if (maxBytes < 1 << 20) {
             throw new IllegalArgumentException(
-                    "The size limit of the spool directory must be at least 1 MiB, but was " + maxBytes + " bytes");
+                    "The size limit of the spool directory (the on-disk replication buffer) must be at least 1 MiB,"
+                            + " but was " + maxBytes + " bytes");
         }
         return with(next -> next.maxSpoolBytes = maxBytes);
     }
@@ -298,9 +299,9 @@ public final class SyncSettings {
     private SyncSettings validateForCopy() {
         if (options.existing == Existing.KEEP) {
             throw new SyncException(
-                    "--existing keep only applies to restoring or loading files: a continuous sync must be"
-                            + " the only writer of its keys. Use --existing fail or --existing replace, or take a"
-                            + " backup and restore it");
+                    "'--existing keep' applies only to restoring or loading files: a continuous sync must be the only"
+                            + " writer of its keys. Use --existing fail or --existing replace, or take a backup and"
+                            + " restore it");
         }
         if (!options.member.isOnly()) {
             validateMemberSettings();
@@ -315,8 +316,8 @@ public final class SyncSettings {
         }
         if (options.existing == Existing.WIPE) {
             throw new SyncException(
-                    "--existing wipe cannot be combined with --member, because the flush would delete keys"
-                            + " that other sync processes have copied. Empty the target first, or use --existing"
+                    "'--existing wipe' cannot be combined with --member, because flushing the target would delete"
+                            + " keys that other sync processes have copied. Empty the target first, or use --existing"
                             + " replace");
         }
         if (options.endsByCutOver) {

@@ -361,7 +361,7 @@ class LoadTargetIT {
         Deployment any = Deployment.parse(target.uri());
 
         assertThatThrownBy(Sync.from(any).to(any).existing(Existing.KEEP)::start)
-                .hasMessageContaining("--existing keep only applies to");
+                .hasMessageContaining("'--existing keep' applies only to");
     }
 
     @Test

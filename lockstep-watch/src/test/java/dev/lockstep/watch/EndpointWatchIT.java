@@ -149,7 +149,7 @@ class EndpointWatchIT {
             DeploymentState state = untilSettled(watch);
 
             assertThat(nodes(state)).extracting(NodeState::state).containsExactly("primary");
-            assertThat(state.limits()).anyMatch(text -> text.startsWith("Watch cannot detect failovers"));
+            assertThat(state.limits()).anyMatch(text -> text.contains("watch cannot detect failovers"));
             assertThat(state.notChecked()).anyMatch(rule -> rule.code().equals("writes-refused"));
             assertThat(state.events()).isEmpty();
         }

@@ -88,8 +88,8 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--release",
             paramLabel = "NAME",
-            description = "Unpin this restore point, so that --keep can delete it, and exit. When the source loses"
-                    + " many keys, the backup pins the last restore point before the loss.",
+            description = "Unpin a restore point and exit. When the source loses many keys, the last restore point"
+                    + " before the loss is pinned automatically, which exempts it from --keep.",
             order = 6)
     private @Nullable String momentToRelease;
 
@@ -125,8 +125,8 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--upload-lag",
             paramLabel = "TIME",
-            description = "How far the copy uploaded by the --after program may lag behind the backup directory. At"
-                    + " least 1m. Default: 1h.",
+            description = "Maximum time between a write and its upload by the --after program. A lower value creates"
+                    + " more files. At least 1m. Default: 1h.",
             order = 9)
     private Duration uploadLag = Duration.ofHours(1);
 
@@ -250,8 +250,8 @@ public final class BackupCommand implements Callable<Integer> {
         }
         output.event(
                 Level.WARN,
-                "--keep " + number + " has no unit, so it would mean " + number
-                        + "s. To be safe, no backup files will be deleted. Use " + number + "d for days, or " + number
+                "--keep " + number + " has no unit, so this run will not delete old backup files."
+                        + " Use " + number + "d for days, or " + number
                         + "s for seconds");
         return backup.delete(false);
     }

@@ -133,7 +133,7 @@ record BackupList(
                 case LAST -> "Restore point before the loss";
                 case EARLIEST -> "Earliest candidate restore point";
                 case LATEST -> "Latest candidate restore point";
-                case PEAK -> "Restore point at the last peak in key count (a later one may be better)";
+                case PEAK -> "Restore point before the key count began to fall (possibly long before the loss)";
             };
             output.line("  " + label + ": " + item.moment + ", "
                     + (item.keys == null ? "key count unknown" : Plural.of(item.keys, "key")) + ", at "

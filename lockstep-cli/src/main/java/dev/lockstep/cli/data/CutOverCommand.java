@@ -27,10 +27,10 @@ import picocli.CommandLine.Option;
         name = "cut-over",
         description = {
             "Completes a migration, so the application can switch to the target.",
-            "Sends a cut-over request to the running sync through the target, so sync can run on any host. Sync"
-                    + " compares source and target while writes continue. It then pauses writes on the source (or asks"
-                    + " you to stop the writers, if the source cannot pause) and rechecks the recently changed keys."
-                    + " This command shows the progress and reports when to switch.",
+            "Requires a running sync, which can be on another host. Sync compares source and target while writes"
+                    + " continue. It then pauses writes on the source (or asks you to stop the writers, if the source"
+                    + " cannot pause) and rechecks the recently changed keys. This command shows the progress and"
+                    + " reports when to switch.",
             "Ctrl-C cancels the cut-over, and sync keeps running.",
             "With --source-lost, promotes the target when the source is down, even if sync is not running, and reports"
                     + " the time up to which writes were replicated. If interrupted, run the command again."
@@ -89,8 +89,8 @@ public final class CutOverCommand implements Callable<Integer> {
     @Option(
             names = "--quiet-for",
             paramLabel = "TIME",
-            description = "If the cut-over does not pause writes: the writers count as stopped once the source has"
-                    + " received no writes for this long. Default: 1.5s, or longer if writes were infrequent.",
+            description = "When you stop the writers yourself, how long the source must receive no writes before the"
+                    + " cut-over continues. Default: 1.5s, or longer if writes were infrequent.",
             order = 4)
     private Duration quietPeriod = Duration.ZERO;
 
@@ -124,8 +124,8 @@ public final class CutOverCommand implements Callable<Integer> {
 
     @Option(
             names = "--ignore-live-source",
-            description = "With --source-lost, proceed even if sync can still reach the source, or does not"
-                    + " report whether it can.",
+            description = "With --source-lost, proceed even if the running sync does not confirm that the source is"
+                    + " unreachable.",
             order = 13)
     private boolean ignoreLiveSource;
 

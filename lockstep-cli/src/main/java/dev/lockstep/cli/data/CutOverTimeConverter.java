@@ -14,8 +14,7 @@ final class CutOverTimeConverter implements ITypeConverter<Instant> {
         Instant time = new RestorePointArgument.Converter().convert(text).time();
         if (time == null) {
             throw new TypeConversionException(
-                    "'" + text + "' is not a timestamp; expected the time of the cut-over, which sync prints when it"
-                            + " refuses to start");
+                    "'" + text + "' is not a timestamp. Run sync without --overwrite-cut-over to see the value to use");
         }
         return time;
     }

@@ -131,10 +131,10 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--existing",
             paramLabel = "WHAT",
-            description = "How to handle keys already in the target when a new sync starts. replace: delete those"
-                    + " that are not in the source. fail: refuse to start. wipe: empty the target first. keep"
-                    + " (files only): keep them and add the missing keys. Default: fail for files; otherwise"
-                    + " replace, but nothing is deleted while the source is empty.",
+            description = "How to handle keys already in the target when a new sync starts. replace: delete those that"
+                    + " are not in the source. fail: refuse to start. wipe: empty the target first. keep (files only):"
+                    + " keep them and add the missing keys. Default: fail for files, otherwise replace. If the source"
+                    + " is empty, keys are deleted only if this option is set.",
             order = 10)
     private Existing existing = Existing.REPLACE;
 
@@ -158,14 +158,14 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--accept-loss",
             description = "Continue even if the source has lost more than half of its keys, for example in a restart,"
-                    + " and delete those keys from the target too. Applies only until the sync has caught up.",
+                    + " and delete those keys from the target too. Does not cover losses after the sync has caught up.",
             order = 15)
     private boolean acceptLoss;
 
     @Option(
             names = "--pin-target",
-            description = "Remember the target in the spool directory, and refuse later starts if --to leads to a"
-                    + " different, non-empty deployment. Recommended if sync is restarted automatically.",
+            description = "Record the identity of the target in the spool directory, and refuse to restart if --to"
+                    + " points to a different, non-empty deployment. Recommended if sync is restarted automatically.",
             order = 15)
     private boolean pinTarget;
 
@@ -258,8 +258,8 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--overwrite-cut-over",
             paramLabel = "TIME",
-            description = "Sync to a target again after a cut-over, overwriting its data. TIME is the time of that"
-                    + " cut-over. Without this option, sync refuses to start and prints the value to use.",
+            description = "Allow sync to overwrite a target that has already been cut over. TIME must match the time"
+                    + " of that cut-over, which sync prints when run without this option.",
             converter = CutOverTimeConverter.class,
             order = 25)
     private @Nullable Instant overwriteCutOver;

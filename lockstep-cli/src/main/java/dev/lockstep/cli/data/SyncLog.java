@@ -123,8 +123,8 @@ final class SyncLog implements SyncListener, CutOverListener {
     void throwIfSourceIsEmpty() {
         if (waitsForEmptySource) {
             throw new SyncException(
-                    "The source is empty, but the target is not. Nothing was deleted. Check whether --from"
-                            + " and --to are swapped. To empty the target, add --existing replace");
+                    "The source is empty, but the target is not. Nothing was deleted. Check whether --from and --to"
+                            + " are swapped. If you intend to delete all keys in the target, add --existing replace");
         }
     }
 

@@ -89,9 +89,9 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(
             names = "--max-age",
             paramLabel = "TIME",
-            description = "For monitoring a backup: exit with 3 if its latest restore point is unusable or older"
-                    + " than this, or if its source no longer receives the application's writes. Otherwise"
-                    + " exit with 0, even if there are earlier gaps.",
+            description = "Check that the backup is current. Exit with 3 if the latest restore point is unusable or"
+                    + " older than TIME, or if the backed-up server no longer receives the application's writes."
+                    + " Earlier gaps are ignored.",
             order = 2)
     private @Nullable Duration maxAge;
 
@@ -119,8 +119,8 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(
             names = "--patience",
             paramLabel = "TIME",
-            description = "How long to wait for a differing key to become equal. Use 5 times the target's maximum"
-                    + " lag. Default: 10s.",
+            description = "How long to recheck a differing key before reporting it. Recommended: 5 times the maximum"
+                    + " replication lag. Default: 10s.",
             order = 7)
     private @Nullable Duration settleTimeout;
 

@@ -114,7 +114,7 @@ record VerifyFacts(
         output.lines(table.indented(2));
         if (total > listed.size()) {
             output.line(String.format(
-                    Locale.ROOT, "  ... and %,d more; raise --name to list more keys", total - listed.size()));
+                    Locale.ROOT, "  ... and %,d more; use --name N to list up to N keys", total - listed.size()));
         }
     }
 }

@@ -41,15 +41,14 @@ import picocli.CommandLine.Option;
                     + " the schedule is random and determined by the seed.",
             "",
             "With --topology endpoint, clients connect through one address that follows the primary, as with a managed"
-                    + " service. The drill checks the guarantees that hold behind such an address, and lists those"
-                    + " that do not apply.",
+                    + " service. Guarantees that do not apply to this topology are skipped and listed.",
             "",
             "With --workload sync, the drill copies one deployment to another under write load and repeatedly kills"
                     + " the sync process. It then runs a cut-over and checks that source and target match.",
             "",
-            "With --workload database, the drill also starts a database with caches in front of it, and injects"
-                    + " faults into the database and the application processes too. It checks for stale reads, compares"
-                    + " common invalidation patterns, and reports how quickly writers recover."
+            "With --workload database, the drill caches a SQL database in Redis, and injects faults into Redis, the"
+                    + " database and the application processes. It checks for stale reads, compares common"
+                    + " invalidation patterns, and reports how quickly writers recover."
         },
         footer = {
             "",

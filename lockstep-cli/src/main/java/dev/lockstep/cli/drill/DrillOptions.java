@@ -96,9 +96,9 @@ final class DrillOptions {
             names = "--without-psync",
             paramLabel = "HOW",
             description =
-                    "With --workload sync, deny PSYNC on the source. HOW is how sync must detect changes: tracking"
-                            + " (CLIENT TRACKING), events (keyspace notifications) or none (repeated full scans). Uses"
-                            + " a fixed set of faults and, by default, 2000 writes per second.",
+                    "With --workload sync, deny PSYNC on the source, so that sync must detect changes by another"
+                            + " method: tracking (CLIENT TRACKING), events (keyspace notifications) or none (repeated"
+                            + " full scans). Uses a fixed set of faults and, by default, 2000 writes per second.",
             order = 11)
     private @Nullable String withoutPsync;
 
@@ -123,9 +123,9 @@ final class DrillOptions {
     @Option(
             names = "--faults",
             paramLabel = "LIST",
-            description = "Comma-separated faults to choose from; an unknown name prints the list. Default for the"
-                    + " client workload: all. For sync: 'usual', which omits empty-source, exchange-source and the lag"
-                    + " faults. For database: faults of the primary, and slot migrations. Atomic and cancelled slot"
+            description = "Comma-separated faults to inject; an unknown name prints the list. The default depends on"
+                    + " --workload. client: all. sync: 'usual' (all except empty-source, exchange-source and the lag"
+                    + " faults). database: faults on the primary and slot migrations. Atomic and cancelled slot"
                     + " migrations run only if named.",
             order = 3)
     private @Nullable String faults;
@@ -198,8 +198,8 @@ final class DrillOptions {
     @Option(
             names = "--older-release",
             paramLabel = "JAR",
-            description = "With --workload database, the lockstep.jar of an older version. It creates the tables"
-                    + " and runs half of the processes, as in a rolling upgrade.",
+            description = "With --workload database, test a rolling upgrade from this older lockstep.jar. The older"
+                    + " version creates the tables and runs in half of the application processes.",
             order = 16)
     private @Nullable Path olderRelease;
 
@@ -229,7 +229,7 @@ final class DrillOptions {
     DatabaseDrillSettings databaseSettings() {
         rejectSyncOptions();
         rejectIfSet("--demo", demo ? true : null, "remove the option");
-        String advice = "this workload has a fixed load, which the report describes";
+        String advice = "this workload has fixed load settings, so remove the option";
         rejectIfSet("--endpoint", endpoint, "remove the option");
         rejectIfSet("--rate", rate, advice);
         rejectIfSet("--threads", threads, advice);

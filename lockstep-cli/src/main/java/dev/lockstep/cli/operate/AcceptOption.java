@@ -66,7 +66,7 @@ final class AcceptOption {
                 Instant end = now.plus(new DurationConverter().convert(parts.group(5)))
                         .truncatedTo(ChronoUnit.SECONDS);
                 throw new IllegalArgumentException("--accept " + code
-                        + ": 'for' is not supported, because the period would restart with every run. Use 'until " + end
+                        + ": 'for DURATION' is not supported. Specify an end time instead: 'until " + end
                         + "'");
             }
             return new Acceptance(

@@ -76,8 +76,8 @@ public final class DoctorCommand implements Callable<Integer> {
             names = "--format",
             paramLabel = "FORMAT",
             description =
-                    "Report format: short, long (with commands, safe to paste into a shell) or auto. Default: auto (short on a"
-                            + " terminal).")
+                    "Report format: short, long (includes the fix commands) or auto. Default: auto (short on a"
+                            + " terminal, otherwise long).")
     private Format format = Format.AUTO;
 
     @Option(

@@ -22,7 +22,7 @@ final class FixScript {
         return List.of(
                 "# Fixes suggested by lockstep doctor. Review them, and run this file with sh while the servers",
                 "# are still in this state. Passwords are read from REDISCLI_AUTH.",
-                "# Commands that can lose data or change a limit are disabled. To run one, change if false to if true.");
+                "# Commands that can lose data or change a limit are disabled. To run one, change 'if false' to 'if true'.");
     }
 
     /** The part about one deployment or backup. A fix that several findings share appears once. */

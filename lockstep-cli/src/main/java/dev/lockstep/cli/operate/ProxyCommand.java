@@ -119,7 +119,7 @@ public final class ProxyCommand implements Callable<Integer> {
 
     @Option(
             names = "--lend-certificate",
-            description = "Present the URI's client certificate to the servers on behalf of every client.",
+            description = "Use the TLS client certificate from the URI for all proxied connections to the servers.",
             order = 23)
     private boolean lendCertificate;
 

@@ -97,7 +97,7 @@ public final class SwitchoverCommand implements Callable<Integer> {
                     watcher.deployment().mode() == Deployment.Mode.CLUSTER
                             ? "the redis:// address belongs to a Redis Cluster. " + advice
                                     + ". If you run the cluster yourself, use redis-cluster://host:port"
-                            : "redis:// is a single address, so its clients could not be redirected to a new primary. "
+                            : "clients that use a fixed redis:// address cannot discover a new primary. "
                                     + advice
                                     + ". If the server is monitored by Sentinel, use redis-sentinel://host:26379#name");
         }

@@ -215,7 +215,7 @@ public final class TimeParser {
         ZoneOffset named = ZoneOffset.ofTotalSeconds(
                 rules.getStandardOffset(localTime.atZone(region).toInstant()).getTotalSeconds() + 3600 * dstHours);
         if (!rules.isValidOffset(localTime, named)) {
-            throw invalid("is ambiguous, because " + region + " was not on " + abbreviation + " at that time. Use "
+            throw invalid("is ambiguous, because " + region + " did not use " + abbreviation + " on that date. Use "
                     + formatAlternatives(localTime, List.of(named, regionOffset(localTime, region))));
         }
         return named;

@@ -62,7 +62,7 @@ class VerifyTextTest {
                           KEY               DATABASE  DIFFERENCE
                           user:1                      value: 1 field differs; expires never in the source, 2100-01-01T00:00:00Z in the target
                           (empty key name)         3  missing in the target
-                          ... and 2 more; raise --name to list more keys
+                          ... and 2 more; use --name N to list up to N keys
 
                           KEY  WHY INCONCLUSIVE
                           hot  kept changing

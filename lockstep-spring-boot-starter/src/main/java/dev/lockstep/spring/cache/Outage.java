@@ -141,10 +141,9 @@ final class Outage {
             throw PendingClears.capacityExceeded(scope);
         } else if (overflowedScopes.add(scope) && !scope.hasPrefix()) {
             log.warn(
-                    "More than {} entries changed while Redis was unavailable, and the cache '{}' may return stale"
-                            + " values until they expire. The cache cannot be cleared, because it has no key prefix and"
-                            + " clearing it would flush the whole Redis"
-                            + " database. Set spring.cache.redis.use-key-prefix=true",
+                    "More than {} entries changed while Redis was unavailable, too many to evict individually. The"
+                            + " cache '{}' has no key prefix, so it cannot be cleared safely either, and may return"
+                            + " stale values until they expire. Set spring.cache.redis.use-key-prefix=true",
                     MAX_DIRTY_KEYS,
                     scope.cache().getName());
         }

@@ -221,7 +221,7 @@ class OwnManagersIT {
             assertThat(cache.get(2)).isNull();
             try (LogLines log = new LogLines(TemplateDeletions.class.getName())) {
                 assertThat(template.keys("prices::*")).containsExactly("prices::counter");
-                assertThat(log.lines()).anyMatch(line -> line.contains("keys under prices::"));
+                assertThat(log.lines()).anyMatch(line -> line.contains("keys with the prefix 'prices::"));
             }
         });
     }

@@ -193,7 +193,7 @@ public final class Verify {
     public Verify patience(Duration patience) {
         if (patience.isNegative() || patience.isZero()) {
             throw new IllegalArgumentException(
-                    "The patience (how long to wait for a differing key to become equal) must be"
+                    "patience (the time to wait for a differing key to match) must be"
                             + " positive, but was " + patience.toMillis() + " ms");
         }
         this.patience = patience;

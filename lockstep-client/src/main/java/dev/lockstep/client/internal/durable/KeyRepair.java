@@ -145,11 +145,11 @@ final class KeyRepair {
                         RepairPolicy.INVALIDATE);
             } else {
                 log.warn(
-                        "Shard {}: cannot delete the keys affected by lost writes ({} in total) from {}. They may"
-                                + " hold stale values. Cause: {}",
+                        "Shard {}: cannot delete keys on {} whose latest writes were lost, so they may"
+                                + " hold stale values. Number of keys: {}. Cause: {}",
                         shard.name(),
-                        keys.size(),
                         link,
+                        keys.size(),
                         error);
             }
             synchronized (KeyRepair.this) {

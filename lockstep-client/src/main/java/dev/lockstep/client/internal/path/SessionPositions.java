@@ -158,7 +158,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
                 : "within " + timeout.toMillis() + " ms";
         threadLimitRejection.cancel(false);
         if (mark.position() == null && !shard.history.lacksReplicationInfo()) {
-            throw new StaleReadException("Cannot determine the session's replication position in shard " + shard.name()
+            throw new StaleReadException("Cannot get the session's replication offset for shard " + shard.name()
                     + " " + limit + ": " + shard.waitReason() + ". Retry when the shard has a primary");
         }
     }

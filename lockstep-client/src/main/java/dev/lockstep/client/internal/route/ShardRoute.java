@@ -302,8 +302,8 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     private void warnOfRoleChange(Call call, NodeAddress server) {
         if (roleChanged.add(server)) {
             log.warn(
-                    "{} was executed on {}, the primary of shard {} at that time. Lockstep routes commands to"
-                            + " whichever server is the primary, so a follow-up command may run on a different server."
+                    "{} was executed on {}, the primary of shard {}. Avoid changing roles this way: commands go to"
+                            + " whichever server is the primary, so the next one may run on a different server."
                             + " To change the primary safely, use Lockstep.switchover()",
                     call.name(),
                     server,

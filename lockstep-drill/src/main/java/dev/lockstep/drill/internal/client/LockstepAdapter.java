@@ -146,7 +146,8 @@ final class LockstepAdapter implements ClientAdapter {
         }
         return List.of(
                 timeout,
-                "every fourth session sets onRollback to FAIL; the other sessions use REPORT",
+                "if a failover loses data that a session has seen, the application is notified; in 1 of 4 sessions,"
+                        + " the next read also fails (OnRollback.FAIL)",
                 "every 200th call serializes its session to a token and resumes from it",
                 usesDurableWrites()
                         ? "1 in 50 calls is a write with durability " + ALL_REPLICAS + ", and 1 in 50 is a write with"

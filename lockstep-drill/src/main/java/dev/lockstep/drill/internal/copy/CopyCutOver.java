@@ -175,8 +175,8 @@ final class CopyCutOver {
         CopyWriter writer = source.writer();
         if (stopRequestedAtNanos.isDone() && !waiter.tryAwait(writer::hasPolled, EXIT_TIMEOUT)) {
             verifier.markInconclusive(
-                    "the cut-over could not be tested with a polling consumer: the source did not respond to any of"
-                            + " the drill's polls");
+                    "the cut-over could not be tested with an idle queue consumer: the source did not"
+                            + " respond to the drill's BRPOP and XREADGROUP calls");
         }
         writer.abort();
         writer.close();

@@ -64,7 +64,7 @@ record SourceWithoutPsync(Changes changes, boolean commandsRenamed, boolean allo
             case NONE -> "in rounds";
         };
         List<String> violations = reports.isEmpty()
-                ? List.of("no sync process reported falling back from PSYNC to copying key by key")
+                ? List.of("the source rejects PSYNC, but no sync process reported switching to key-by-key copying")
                 : reports.stream().filter(report -> !report.contains(expected)).toList();
         return CopyChecks.finding(
                 "copiers that went another way than key by key, " + mechanism, Math.max(1, reports.size()), violations);

@@ -181,9 +181,9 @@ final class CacheJudge {
                 .collect(Collectors.toCollection(ArrayList::new));
         if (conditions.stuckWriters() > 0) {
             invalidReasons.add(Formats.count(conditions.stuckWriters(), "writer")
-                    + " did not recover from a fault, although every baseline writer (no cache) had since completed "
+                    + " did not recover from a fault, although writers without a cache had each completed "
                     + WriterRecovery.TIMEOUT_TRANSACTIONS
-                    + " transactions");
+                    + " transactions since the fault");
         }
         if (!invalidReasons.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, invalidReasons);

@@ -80,8 +80,7 @@ public record LettuceConnections(
                 uris.get(0).setLibraryName("");
                 uris.get(0).setLibraryVersion("");
                 settings.add(
-                        "RESP2, with no CLIENT commands in the handshake, because those commands make the proxy close"
-                                + " the connection");
+                        "RESP2, with no CLIENT commands in the handshake, because twemproxy does not support them");
             }
             client.setOptions(options.build());
             List<RedisCommands<String, String>> connections = uris.stream()

@@ -37,7 +37,8 @@ final class StrayReplicas {
         try {
             deployment.server(stray).command("CLUSTER", "REPLICATE", primaryId);
             reassigned.add(stray);
-            progress.accept(observed.label(stray) + ": reattached to its own shard after replicating from another");
+            progress.accept(
+                    observed.label(stray) + " was replicating from the wrong shard; reattached it to its own primary");
         } catch (LocalRedisException e) {
             // The node is down, or does not know that primary yet. The next tick tries again.
         }

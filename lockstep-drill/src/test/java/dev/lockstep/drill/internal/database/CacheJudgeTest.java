@@ -128,8 +128,8 @@ class CacheJudgeTest {
         assertThat(judgedWith(story(), ReplicaReadExemption.NO_POD, 1).verdict())
                 .isEqualTo(new Verdict(
                         Verdict.Kind.INVALID,
-                        List.of("1 writer did not recover from a fault, although every baseline writer (no cache) had"
-                                + " since completed 30 transactions")));
+                        List.of("1 writer did not recover from a fault, although writers without a cache had each"
+                                + " completed 30 transactions since the fault")));
     }
 
     @Test

@@ -47,7 +47,7 @@ class StrayReplicasIT {
                 assertThat(redis.replicas(primaries.get(0))).contains(stray);
                 assertThat(reported)
                         .containsExactly(stray.name()
-                                + " of shard 1: reattached to its own shard after replicating from another");
+                                + " of shard 1 was replicating from the wrong shard; reattached it to its own primary");
             }
         }
     }

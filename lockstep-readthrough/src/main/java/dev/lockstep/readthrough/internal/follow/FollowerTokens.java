@@ -221,10 +221,9 @@ public final class FollowerTokens implements Tokens {
         if (!isInDefaultNamespace(entry) && !entry.readsDefaultSchema && unproven != null) {
             tokens.add(unproven);
             warnings.warnOnce(
-                    "Values of the cache '{}' with a non-default key prefix get a short TTL instead of invalidation,"
-                            + " because the follow rules do not specify which schema they come from. Qualify the"
-                            + " tables with a schema, as"
-                            + " in public.product(id) or tenant_*.product(id)",
+                    "Values of the cache '{}' with a non-default key prefix (such as a tenant's) get a short TTL"
+                            + " instead of invalidation, because they may come from another database schema. Add the"
+                            + " schema to each follow rule, as in public.product(id) or tenant_*.product(id)",
                     root);
         }
         return tokens;

@@ -361,7 +361,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             }
             if (nanoClock.getAsLong() - deadlineNanos > 0) {
                 throw new SQLTransientException(
-                        "Cannot update lockstep_gate: its row is locked by an open transaction. Roll back and retry");
+                        "Cannot update the cache state in the table lockstep_gate: its row is locked by an open"
+                                + " transaction. Roll back and retry");
             }
             LockSupport.parkNanos(FAST_POLL_NANOS); // others use the connection meanwhile
         }
@@ -456,9 +457,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         if (unsupportedReason != null) {
             // Replies of such an endpoint carry no replication ID that matches the gate, so none is a hit.
             warnings.warnOnce(
-                    "Caches with the consistency level never-older are bypassed: every value is read from the database."
-                            + " {} Use the weaker consistency level soon-equal, or an endpoint that reports its"
-                            + " replication state.",
+                    "Caches with the consistency level never-older are bypassed: every value is read from the"
+                            + " database. {} Use an endpoint that reports its replication state, or the level"
+                            + " 'soon-equal', which allows briefly stale reads.",
                     Promise.describe(Map.of(Promise.DATABASE_CACHE, unsupportedReason)));
         }
         for (Shard shard : topology.shards()) {

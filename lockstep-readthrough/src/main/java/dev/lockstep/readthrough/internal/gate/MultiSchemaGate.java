@@ -106,9 +106,9 @@ public final class MultiSchemaGate implements Gate {
                 return lockIds; // no writer on this server can hold them
             }
             warnings.warnOnce(
-                    "The cache '{}' is bypassed: it is shared with an application in the schema {}, whose write locks"
-                            + " cannot be checked. Cause: {} If that application no longer runs, delete the key"
-                            + " lockstep:cache:{}:schemas in Redis",
+                    "The cache '{}' is bypassed to avoid stale values: another application (schema {}) shares it, and"
+                            + " Lockstep cannot check whether that application has uncommitted writes. Cause: {} If"
+                            + " that application no longer runs, delete the key lockstep:cache:{}:schemas in Redis",
                     keyspace,
                     schema,
                     SqlErrors.oneLineMessage(e),

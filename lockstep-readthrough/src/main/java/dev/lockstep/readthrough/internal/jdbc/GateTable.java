@@ -91,8 +91,8 @@ public final class GateTable {
                 && translated.isTableMissing())) {
             aliveTableDeniedIn = serverSession;
             warnings.warnOnce(
-                    "Cannot access the table lockstep_alive: {} Caching continues, but emptying that table no longer"
-                            + " resets the cache. Drop the table. To reset the cache in the future, run: update"
+                    "Cannot access the table lockstep_alive: {} Caching is not affected. The table is obsolete, so"
+                            + " drop it. If you used to empty it to reset the cache, run this instead: update"
                             + " lockstep_gate set state = '', version = version + 1",
                     SqlErrors.oneLineMessage(error));
         }
@@ -182,8 +182,8 @@ public final class GateTable {
         if (query != null && start.isEmpty()) {
             throw new DatabaseException(
                     "The database server does not report its start time, so a crash would go undetected."
-                            + " Expected a result from: " + query + ". Use the weaker consistency level soon-equal with"
-                            + " this server.");
+                            + " Expected a result from: " + query + ". With this server, use the consistency level"
+                            + " 'soon-equal', which allows briefly stale reads.");
         }
         return Digest.of(server + " " + start);
     }

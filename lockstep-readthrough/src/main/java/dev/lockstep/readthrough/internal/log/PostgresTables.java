@@ -178,10 +178,10 @@ record PostgresTables(
                 if (table.isRoot() && !(table.hasPrimaryKey() && table.identityIndexHas(columns))) {
                     result.problems.warn(
                             rule,
-                            "needs a replica identity that new partitions of " + table.name()
-                                    + " do not inherit. Set the replica identity of each new partition, and add the"
-                                    + " partition to the publication. While a partition lacks either, cached values get"
-                                    + " a short TTL instead of invalidation");
+                            "requires manual setup for each new partition of " + table.name()
+                                    + ": set the partition's replica identity, which is not inherited, and add the"
+                                    + " partition to the publication. Until both are done, cached values get a short"
+                                    + " TTL instead of invalidation");
                 }
                 return;
             }

@@ -64,8 +64,8 @@ final class RuleParser {
         if (rule.variables().contains(SqlIdentifier.WILDCARD)
                 && (!rule.isPattern() || key.toString().equals("*"))) {
             throw new IllegalArgumentException("Invalid follow rule " + rule
-                    + ": using * as part of a key requires a wildcard in the schema or table name, and at least one"
-                    + " column. The * stands for the text that the wildcard matches, as in tenant_*.product(*, id)");
+                    + ": a * in the key stands for the text matched by a wildcard in the schema or table name. The"
+                    + " rule must have such a wildcard and at least one column, as in tenant_*.product(*, id)");
         }
         return rule;
     }

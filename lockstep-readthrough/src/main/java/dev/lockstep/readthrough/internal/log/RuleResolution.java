@@ -127,7 +127,7 @@ final class RuleResolution {
                     rule,
                     "cannot distinguish rows by " + inEachTable.get(0).name + ", because its type is "
                             + inEachTable.stream().map(Column::type).distinct().collect(Collectors.joining(" and "))
-                            + ". A change to one row evicts the entries for all values of that column");
+                            + ". A change to one row also evicts the entries of other rows, which lowers the hit rate");
         }
         return kind;
     }

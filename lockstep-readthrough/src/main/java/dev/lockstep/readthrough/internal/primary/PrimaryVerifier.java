@@ -162,10 +162,9 @@ public final class PrimaryVerifier {
     /** Whether there is no sign that any connection reads from another server. */
     boolean allReadsReachPrimary() {
         if (readWriteSplit) {
-            warnings.warnOnce("A proxy sends reads of this database to replicas, so values are not cached unless"
-                    + " Lockstep can verify that they came from the primary. Configure the proxy to send this"
-                    + " application's"
-                    + " reads to the primary, and restart the application");
+            warnings.warnOnce("A database proxy routes reads to replicas. Lockstep caches only values that it can"
+                    + " verify came from the primary, so the hit rate may be low. Configure the proxy to send this"
+                    + " application's reads to the primary, and restart the application");
         }
         return !readWriteSplit && !tracker.areReplicaConnectionsSuspected();
     }

@@ -77,8 +77,8 @@ final class ReadCostMonitor {
         if (spec.maxWaitNanos() > 0) {
             warnings.warnOnce(
                     "A read of the cache '{}' timed out after {} ms waiting for another caller to load the value, and"
-                            + " is now loading the value itself. This only costs an extra query. If it happens often"
-                            + " and you create the CacheSpec yourself, raise waitForOthers",
+                            + " is now loading the value itself. This only costs an extra query. If it happens often,"
+                            + " speed up the query, or raise CacheSpec.waitForOthers (Java API only)",
                     keyspace,
                     TimeUnit.NANOSECONDS.toMillis(spec.maxWaitNanos()));
         }

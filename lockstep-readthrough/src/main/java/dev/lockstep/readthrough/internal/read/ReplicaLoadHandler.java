@@ -124,9 +124,9 @@ public final class ReplicaLoadHandler {
         if (autoDetectsReplicas() && !everHadPrimary && tryEnterReplicaMode()) {
             replicaLoadCount.increment();
             warnings.warnOnce(
-                    "The cache '{}' stores values read from a replica ({}), because its DataSource has never"
-                            + " connected to a primary. If the replica lags, stale values remain until they expire. Allow"
-                            + " or forbid this explicitly with CacheSpec.replicas",
+                    "The cache '{}' stores values read from a replica ({}), the only kind of server that its"
+                            + " DataSource has reached. If the replica lags, stale values remain until they expire."
+                            + " Set CacheSpec.replicas(true) to accept this, or replicas(false) to prevent it",
                     cacheName,
                     origin.server());
             return true;

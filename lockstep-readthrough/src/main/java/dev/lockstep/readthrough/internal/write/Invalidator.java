@@ -183,8 +183,8 @@ public final class Invalidator {
         if (suspended) {
             log.info(
                     "A thread is evicting from the cache '{}' in a loop without a transaction. To speed up the loop,"
-                            + " near caching for this cache is suspended for {} s in all applications; reads go to"
-                            + " Redis meanwhile",
+                            + " near caching for this cache is suspended for {} s in all applications, and reads go"
+                            + " to Redis. To avoid this, run the loop in one transaction",
                     keyspace,
                     NearLease.SUSPENSION_DURATION.toSeconds());
         }
@@ -204,9 +204,9 @@ public final class Invalidator {
 
     private void warnOfNoWrite() {
         warnings.warnOnce(
-                "An eviction from the cache '{}' ran in a transaction that has not written anything yet. This"
-                        + " is harmless if no row has changed. If an earlier transaction changed the rows, readers may"
-                        + " have seen stale values. Evict (or call changing()) in the same transaction that changes the"
+                "An eviction from the cache '{}' ran in a transaction that has not written anything yet. If the rows"
+                        + " were changed in an earlier transaction, readers may have seen stale values; otherwise"
+                        + " this is harmless. Evict (or call changing()) in the same transaction that changes the"
                         + " rows",
                 keyspace);
     }

@@ -63,8 +63,9 @@ public final class InterceptionCheck implements SmartInitializingSingleton, Effe
                 + (bean instanceof Advised proxy && proxy.isFrozen()
                         ? "Its proxy is frozen; remove setFrozen(true)"
                         : "It was registered as an existing singleton, or created early for an ordered"
-                                + " BeanPostProcessor or a BeanFactoryPostProcessor. Inject it into such a processor"
-                                + " through an ObjectProvider or with @Lazy");
+                                + " BeanPostProcessor or a BeanFactoryPostProcessor. Declare it with @Bean or"
+                                + " @Component, and inject it into post-processors through an ObjectProvider or with"
+                                + " @Lazy");
         findings.put("bean " + name, finding);
         log.warn("The bean {} {}", name, finding);
     }

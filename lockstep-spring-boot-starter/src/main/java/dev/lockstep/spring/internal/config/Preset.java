@@ -31,7 +31,8 @@ public final class Preset implements BeanFactoryPostProcessor {
         if (!number.equals("1") && !number.equals("2")) {
             throw new IllegalArgumentException(
                     PROPERTY + " is '" + number
-                            + "'; expected 2, or 1 for the original defaults. A higher number needs a newer version of Lockstep");
+                            + "'; expected 1 (the original defaults) or 2 (the recommended defaults). A higher number"
+                            + " needs a newer version of Lockstep");
         }
         return number.equals("2");
     }

@@ -141,10 +141,9 @@ public final class DatabaseCache implements Cache {
         if (keyResolver.get().springFormat().isWriterOpaque()) {
             if (group.shouldLog("writer")) {
                 log.warn(
-                        "A call bypasses the cache '{}', so its result is not cached. Lockstep requires a custom"
-                                + " RedisCacheWriter to read an entry with a plain GET, but this cache's writer did"
-                                + " not. If the writer only adds key prefixes or TTLs, remove it, and set them in"
-                                + " the RedisCacheConfiguration",
+                        "A call bypasses the cache '{}', because the cache's custom RedisCacheWriter does not read"
+                                + " the entry with a plain GET, as Lockstep requires. If the writer only adds key"
+                                + " prefixes or TTLs, remove it, and set them in the RedisCacheConfiguration",
                         name);
             }
             opened.readThrough().recordUncachedLoad();
@@ -327,9 +326,9 @@ public final class DatabaseCache implements Cache {
                 && !TransactionSynchronizationManager.isActualTransactionActive()
                 && group.shouldLog("store " + call.method())) {
             log.warn(
-                    "A @CachePut value was not stored in the cache '{}', because the method did not use the"
-                            + " database, although {} declares the cache as database-backed. If its values do not"
-                            + " come from the database, set {}.database=none",
+                    "A @CachePut value was not stored in the cache '{}', because the method did not use the database."
+                            + " {} configures this cache for database values only. If its values come from elsewhere,"
+                            + " set {}.database=none",
                     name,
                     group.propertyPrefix(),
                     CacheNames.property("lockstep.cache", name));

@@ -188,7 +188,8 @@ public final class DatabaseCaches
                 ineffective.put(property, property + ".database is not set, and neither is .follow");
             } else if (settings.database() == Level.PREPARE
                     && !settings.follow().isEmpty()) {
-                ineffective.put(property + ".follow", "it does not apply with database=prepare");
+                ineffective.put(property + ".follow", "it does not apply with database=prepare, the migration step"
+                        + " before database=never-older");
             } else if (settings.database() == Level.NONE && !settings.follow().isEmpty()) {
                 ineffective.put(property + ".follow", property + ".database is none");
             }
@@ -310,8 +311,8 @@ public final class DatabaseCaches
                     if (failure != null) {
                         log.error(
                                 "Cannot clear old entries from the cache '{}' at startup, so they may be stale."
-                                        + " Restart this process before switching any instance from database=prepare"
-                                        + " to never-older",
+                                        + " Restart this process to retry, before you continue the migration from"
+                                        + " database=prepare to database=never-older on any instance",
                                 name,
                                 failure);
                     }

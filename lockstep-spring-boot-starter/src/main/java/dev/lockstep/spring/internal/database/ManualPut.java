@@ -48,10 +48,10 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
             if (load == null || inTransaction || group.source().holdsConnection() || !load.mayFillOnPut()) {
                 if (group.shouldLog("put")) {
                     log.info(
-                            "Cache.put on the cache '{}' evicted the key instead of storing the value. A value is"
-                                    + " stored only outside of a transaction, after the same thread has had a cache"
-                                    + " miss and queried the database. For values loaded from another service, set"
-                                    + " {}.fill-on-put=any-load",
+                            "Cache.put on the cache '{}' evicted the key instead of storing the value. To store a"
+                                    + " value, call get (a miss), query the database and call put, all on one thread"
+                                    + " and outside of a transaction. To also store values that do not come from a"
+                                    + " database query, set {}.fill-on-put=any-load",
                             cache.getName(),
                             group.propertyPrefix());
                 }

@@ -98,10 +98,10 @@ public final class TemplateDeletions implements KeyCommandListener {
     private static void evict(CacheGroup cache, String prefix, @Nullable List<Object> keys, boolean isLookup) {
         if (isLookup && cache.shouldLog("lookup")) {
             log.warn(
-                    "The application accesses Redis keys under {} directly, but Lockstep stores the cache '{}'"
-                            + " under different keys. To avoid stale values, each KEYS or SCAN on that prefix"
-                            + " clears the cache, and each EXISTS or EXPIRE evicts the matching entry. If this"
-                            + " happens often, use the Cache API instead, or remove {}",
+                    "The application looks up Redis keys with the prefix '{}' directly, but the cache '{}' is stored"
+                            + " under different keys. In case the application means to delete them, Lockstep clears"
+                            + " the cache on each such KEYS or SCAN, and evicts the entry on each EXISTS or EXPIRE."
+                            + " This lowers the hit rate. Use Spring's Cache API instead, or remove the setting {}",
                     prefix,
                     cache.rootName(),
                     cache.mainSetting());

@@ -64,9 +64,8 @@ public final class CacheOpener {
         }
         if (cache == null) {
             throw new DataAccessResourceFailureException(
-                    "The database cache is not initialized yet: its database was unavailable at startup, and the cache"
-                            + " is now"
-                            + " waiting for a connection from the pool. Retry the transaction");
+                    "The database cache is not initialized yet: the database was unavailable at startup, and"
+                            + " initialization is still waiting for a pooled connection. Retry the transaction");
         }
         return cache;
     }
@@ -88,7 +87,8 @@ public final class CacheOpener {
                 : opened.readThrough()
                         .followStatus()
                         .map(String::valueOf)
-                        .orElse("invalidation from the database change log is off, because database=prepare is set");
+                        .orElse("invalidation from the database change log is off, because the cache is in migration"
+                                + " mode (database=prepare)");
     }
 
     /** What the values of each method depend on, as far as their loads have shown. */

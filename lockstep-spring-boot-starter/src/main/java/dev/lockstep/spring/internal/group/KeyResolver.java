@@ -116,11 +116,11 @@ public final class KeyResolver {
         String shared = namespaceNameOf(prefix, KeyLayout.SHARED);
         if (group.settings.rollout() && layout == KeyLayout.SHARED && prefix.equals(shared + ":")) {
             log.warn(
-                    "With the prefix {}, the database cache '{}' has the same Redis keys as a plain Spring cache."
-                            + " Application instances with database=prepare overwrite its entries, and instances"
-                            + " without Lockstep or with an older version cannot read them. Set"
-                            + " {}.key-layout=separate once all instances run this version with database=prepare or"
-                            + " rollout=true",
+                    "With the prefix '{}', the database cache '{}' has the same Redis keys as a plain Spring cache."
+                            + " During a rolling deployment, instances that still use the plain cache may overwrite"
+                            + " its entries or fail to read them. First deploy this Lockstep version to all instances"
+                            + " with database=prepare or rollout=true, then set {}.key-layout=separate to give the"
+                            + " cache its own keys",
                     prefix,
                     group.pattern,
                     group.propertyPrefix());
@@ -343,10 +343,10 @@ public final class KeyResolver {
         String variant = serializerSuffix(prefix + text);
         if (!variant.isEmpty() && layout == KeyLayout.SHARED && group.shouldLog("key serializer")) {
             log.info(
-                    "The cache '{}' has a custom key serializer or RedisCacheWriter. If that adds a tenant to the"
-                            + " key, tenants overwrite each other's entries, which lowers the hit rate. In that"
-                            + " case, set {}.key-layout=separate, and also layout-rollout=true during the rolling"
-                            + " deployment",
+                    "The cache '{}' has a custom key serializer or RedisCacheWriter. If it adds a tenant ID to the"
+                            + " keys, tenants overwrite each other's entries, which lowers the hit rate. To give each"
+                            + " tenant its own keys, set {}.key-layout=separate (with layout-rollout=true until all"
+                            + " instances have that setting)",
                     springFormat.getName(),
                     group.propertyPrefix());
         }

@@ -29,11 +29,10 @@ public final class UnstoredLoads {
 
     /** Why a loaded value was not stored. In the texts, {@code %s} stands for the prefix of the cache's properties. */
     public enum Reason {
-        TRANSACTION("they were read in a transaction that may have seen uncommitted or outdated rows (because of its"
-                + " own writes, an older snapshot, READ UNCOMMITTED or a rollback). Call the cached method"
-                + " before the transaction begins. Alternatively, use @Transactional(propagation ="
-                + " REQUIRES_NEW); to avoid a deadlock, the pool then needs two more connections than there"
-                + " are concurrent transactions"),
+        TRANSACTION("they were read in a transaction that may have seen uncommitted or outdated rows (its own writes,"
+                + " an older snapshot, READ UNCOMMITTED or a rollback). Call the cached method before the transaction"
+                + " begins, or annotate it with @Transactional(propagation = REQUIRES_NEW). REQUIRES_NEW can deadlock"
+                + " unless the pool size is at least the number of concurrent transactions plus 2"),
         OLD_ENTITY(
                 "they may come from a JPA entity that the request or transaction had loaded before. Pass IDs instead"
                         + " of entities,"
@@ -47,8 +46,9 @@ public final class UnstoredLoads {
                 + " the primary"),
         NESTED_CACHE(
                 "they were computed from a value in another cache, which may be stale. If that cache holds database"
-                        + " rows, set lockstep.cache.NAME.database for it too. Otherwise move that cache's"
-                        + " @Cacheable method to a bean that does not depend on the DataSource");
+                        + " rows, set lockstep.cache.NAME.database for it too. Otherwise move that cache's @Cacheable"
+                        + " method to a bean that does not depend on the DataSource, so that Lockstep does not treat"
+                        + " its values as database rows");
 
         private final String text;
 

@@ -144,7 +144,8 @@ public final class ValueSources implements AutoCloseable {
         String configuredName = group.settings.dataSource();
         if (beanNames.length == 0) {
             return property + " needs a database, and this application has no DataSource. Add one, for example with"
-                    + " spring-boot-starter-jdbc and spring.datasource.url, or use database=soon-equal";
+                    + " spring-boot-starter-jdbc and spring.datasource.url, or use database=soon-equal, which needs"
+                    + " no DataSource but allows briefly stale reads";
         }
         String advice = "Select the DataSource of the cached data with " + group.propertyPrefix() + ".data-source="
                 + String.join(" or ", beanNames);

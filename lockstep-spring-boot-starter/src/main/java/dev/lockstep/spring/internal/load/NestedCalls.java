@@ -162,8 +162,8 @@ public final class NestedCalls {
                 known.queries = true;
                 log.info(
                         "{}.{} queries the database, so its cache is bypassed when it is called from another cached"
-                                + " method. This keeps stale values out of the calling method's database cache; no"
-                                + " action is needed",
+                                + " method. This prevents the calling method from caching a stale value; no action is"
+                                + " needed",
                         getMethod().getDeclaringClass().getSimpleName(),
                         getMethod().getName());
             }

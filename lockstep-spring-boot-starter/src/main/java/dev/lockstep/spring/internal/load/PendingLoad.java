@@ -426,11 +426,10 @@ public final class PendingLoad {
         if ((strict || (source.supportsServerCheck() && !cache.group().settings.followsAuto()))
                 && cache.group().shouldLog("unseen load")) {
             log.warn(
-                    "Lockstep detected no query while loading a value of the cache '{}', so it cannot tell whether"
-                            + " the value is current. {} {}.strict=true. To let Lockstep check the value, query on the"
-                            + " calling thread, using JdbcTemplate, JPA, MyBatis or a @Transactional method. If the"
-                            + " values do not come from a database, set database=none for this cache, or @CachePut"
-                            + " will store nothing",
+                    "Lockstep detected no query while loading a value of the cache '{}', so the value may be stale."
+                            + " {} {}.strict=true. Run the query on the calling thread, using JdbcTemplate, JPA,"
+                            + " MyBatis or a @Transactional method. If the values do not come from a database, set"
+                            + " database=none for this cache; until then, @CachePut stores nothing",
                     cache.name(),
                     strict ? "Such values are not cached, because of" : "Such values are cached, unless you set",
                     cache.group().propertyPrefix());

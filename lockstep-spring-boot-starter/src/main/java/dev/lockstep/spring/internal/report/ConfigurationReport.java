@@ -124,7 +124,8 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         if (client.replaceRedissonFactory() && !beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
             ignored.put(
                     RedissonConfiguration.PROPERTY,
-                    "It applies if the only connection factory is declared as a RedissonConnectionFactory, without @Primary");
+                    "It applies only if the application's single connection factory is declared as a"
+                            + " RedissonConnectionFactory, without @Primary");
         }
         caches.forEach((name, text) -> entries.put("cache " + name, text));
         ignored.forEach((property, reason) -> entries.put(IGNORED + property, reason));
@@ -165,7 +166,8 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
             return dependents.isEmpty()
                     ? new FactoryStatus("replaced by " + RedissonConfiguration.BEAN, false)
                     : FactoryStatus.bypassing("It is still injected into " + String.join(", ", dependents)
-                            + ". Inject RedisConnectionFactory by type there");
+                            + ". To use Lockstep there, inject the interface RedisConnectionFactory, without a"
+                            + " qualifier");
         }
         if (RedissonConfiguration.isApplicable(beans)
                 && !beans.getBean(ClientProperties.class).replaceRedissonFactory()) {
@@ -175,8 +177,8 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         if (type == LettuceConnectionFactory.class) {
             return FactoryStatus.bypassing(
                     "It was registered as an existing singleton, or created by a FactoryBean or for a"
-                            + " BeanFactoryPostProcessor. Return it from a @Bean method, and let such a processor look it"
-                            + " up lazily through an ObjectProvider");
+                            + " BeanFactoryPostProcessor. Return it from a @Bean method, and have any"
+                            + " BeanFactoryPostProcessor look it up lazily through an ObjectProvider");
         }
         boolean jedis = "jedis".equalsIgnoreCase(context.getEnvironment().getProperty("spring.data.redis.client-type"));
         return FactoryStatus.bypassing("It is a " + type.getName()

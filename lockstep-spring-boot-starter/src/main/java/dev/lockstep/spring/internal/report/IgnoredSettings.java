@@ -81,7 +81,8 @@ public final class IgnoredSettings {
                 && factories.stream().noneMatch(LockstepConnectionFactory::readsFromReplicas)) {
             ignored.put(
                     "lockstep.prefer-replicas",
-                    "All reads go to the primary. To read from replicas, set" + " lockstep.view=session");
+                    "All reads go to the primary. To read from replicas with read-your-writes consistency, set"
+                            + " lockstep.view=session");
         }
         if (lockstepProperties.durability().timeout() != null
                 && !lockstepProperties.durability().isEnabled()) {

@@ -36,7 +36,8 @@ public final class LockstepMeters implements MeterBinder {
                         () -> clients.stream()
                                 .filter(client -> client.isolation() != null)
                                 .count())
-                .description("Primaries in use that may have been replaced while the sentinels are unreachable")
+                .description("Isolated primaries in use: the sentinels are unreachable, so a failover may have gone"
+                        + " undetected")
                 .register(registry);
         Counters counters =
                 new Counters(registry, clients.stream().map(Lockstep::stats).toList());
@@ -63,7 +64,7 @@ public final class LockstepMeters implements MeterBinder {
         counters.add("keys.repaired", LockstepStats::keysRepaired, "Keys deleted because their writes were lost");
         counters.add("failovers", LockstepStats::failovers, "Primary changes");
         counters.add(
-                "rollbacks", LockstepStats::rollbacks, "Failovers that rolled back data already seen by a session");
+                "rollbacks", LockstepStats::rollbacks, "Failovers that rolled back data already seen by callers");
     }
 
     private record Counters(MeterRegistry registry, List<LockstepStats> stats) {

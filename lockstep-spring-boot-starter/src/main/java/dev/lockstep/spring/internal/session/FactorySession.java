@@ -110,7 +110,8 @@ final class FactorySession {
                 return positions.isEmpty() ? null : new TokenPart(matcher.deploymentId(), positions);
             } catch (RedisException e) {
                 log.debug(
-                        "Cannot determine the replication offsets for the request's session token yet: {}",
+                        "Cannot determine the replication offsets for the read-your-writes token yet, so the user's"
+                                + " reads go to the primary: {}",
                         e.getMessage());
                 positionLookupFailed = true;
             }

@@ -91,7 +91,7 @@ public final class RequestSession {
                             : Stream.of(part))
                     .toList();
         } catch (IllegalArgumentException e) {
-            log.debug("Ignoring a request's invalid session token: {}", e.getMessage());
+            log.debug("Ignoring a request's invalid read-your-writes session token: {}", e.getMessage());
             return List.of();
         }
     }
@@ -196,9 +196,9 @@ public final class RequestSession {
     private static void warnOfLengthOnce() {
         if (!LENGTH_WARNING_LOGGED.getAndSet(true)) {
             log.warn(
-                    "A read-your-writes session token would exceed {} characters, so it omits the Redis deployments"
-                            + " with the most shards. For those deployments, the user's reads go to the primaries"
-                            + " instead of replicas; make sure that the primaries can handle the load",
+                    "A read-your-writes session token would exceed {} characters, so the replication offsets of the"
+                            + " largest Redis clusters are left out. The user's reads from those clusters go to the"
+                            + " primaries instead of replicas; make sure that the primaries can handle the load",
                     TokenCodec.MAX_LENGTH);
         }
     }

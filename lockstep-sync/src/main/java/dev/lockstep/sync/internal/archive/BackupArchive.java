@@ -157,7 +157,7 @@ public final class BackupArchive implements AutoCloseable {
             return DEFAULT_RETENTION;
         }
         warnings.accept("The backup directory has no recorded --keep setting, and its restore points span " + days
-                + "d. Using --keep " + (days + 1) + "d until you set another value");
+                + " days. Using --keep " + (days + 1) + "d to retain them all, until you set another value");
         return Duration.ofDays(days + 1);
     }
 

@@ -299,8 +299,9 @@ public final class BackupRun {
                         && ChecksummedText.readLines(manifest)
                                 .equals(index.manifestText().lines().toList())
                 ? null
-                : manifest + " is missing, or does not list the AOF files next to it. It is only needed to start a"
-                        + " server directly on these files; restore --into writes a new one";
+                : manifest + " is missing, or does not list the AOF files next to it. Restores are not affected. To"
+                        + " start a server on these files, export them with restore --into, which writes a new"
+                        + " manifest";
     }
 
     /**

@@ -359,20 +359,20 @@ public final class MomentSelector {
         }
         List<String> warnings = new ArrayList<>();
         if (incident.candidate() == LossCandidate.PEAK) {
-            warnings.add("This restore point, saved by an older Lockstep version, is from when the key count last"
-                    + " peaked, so a later one may have more recent data. The key loss was detected at "
+            warnings.add("An older Lockstep version chose this restore point because it had the most keys, so a later"
+                    + " one may have more recent data. The key loss was detected at "
                     + incident.time()
                     + backup.findLastMoment((moment, runs) -> moment.time().isBefore(incident.time()))
                             .filter(moment ->
                                     moment.time().isAfter(chosen.last().time()))
-                            .map(moment -> ". The last restore point before that has "
+                            .map(moment -> ". The last restore point before that time has "
                                     + RecordedIncident.formatCount(moment.keyCount()) + " keys; select it with --until "
                                     + moment.time())
                             .orElse(", and the backup has no restore point in between"));
         } else if (incident.candidate() != LossCandidate.LAST) {
             warnings.add("The source lost keys, but the exact start of the loss is unknown. This restore point is"
                     + " the "
-                    + incident.candidateLabel() + " candidate, with "
+                    + incident.candidateLabel() + " candidate for the state before the loss, and has "
                     + RecordedIncident.formatCount(chosen.last().keyCount())
                     + " keys. If you know the time, pass it to --until");
         }

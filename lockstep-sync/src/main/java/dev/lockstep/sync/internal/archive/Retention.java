@@ -175,8 +175,8 @@ public final class Retention {
                 .flatMap(file -> Stream.ofNullable(file.incident()))
                 .toList();
         if (losses.isEmpty()) {
-            throw new OperatorNeededException("Cannot release '" + name + "': the backup in " + backup.folder()
-                    + " has no restore point of that name among those saved automatically when the source lost keys. "
+            throw new OperatorNeededException("Cannot unpin '" + name + "': the backup in " + backup.folder()
+                    + " has no pinned restore point with that name. "
                     + pinned(timeline).stream()
                             .findFirst()
                             .map(segment -> "The pinned restore point is " + timeline.uniqueName(segment))

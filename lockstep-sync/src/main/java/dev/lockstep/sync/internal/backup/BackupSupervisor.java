@@ -86,8 +86,8 @@ public final class BackupSupervisor {
                 .latestTime()
                 .filter(time -> time.isAfter(startedAt.plusSeconds(1)))
                 .ifPresent(time -> options.listener.warning("The backup has restore points up to " + time
-                        + ", which is in the future. Check the system clock. The most recently recorded restore"
-                        + " point counts as the latest"));
+                        + ", which is in the future. Check the system clock. By default, a restore uses the restore"
+                        + " point that was recorded last, regardless of its timestamp"));
         Thread momentThread = new Thread(this::runMomentLoop, "lockstep-moments");
         Thread maintenanceThread = new Thread(this::runMaintenanceLoop, "lockstep-tidy");
         try (StalenessMonitor staleness = source.newStalenessMonitor(archive.folder())) {
@@ -231,7 +231,8 @@ public final class BackupSupervisor {
                     moment,
                     null);
         } catch (RetryLaterException | IOException | OperatorNeededException e) {
-            warn("Skipped an exact (cross-shard consistent) restore point, because " + e.getMessage());
+            warn("Skipped a scheduled cross-shard consistent restore point (--moment-every),"
+                    + " because " + e.getMessage());
         }
     }
 

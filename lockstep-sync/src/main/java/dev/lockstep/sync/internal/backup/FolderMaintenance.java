@@ -56,8 +56,8 @@ final class FolderMaintenance {
                     .accept("The clock of this machine is "
                             + skew.abs().plusSeconds(30).toMinutes() + " minutes "
                             + (skew.isNegative() ? "behind" : "ahead of")
-                            + " the source's. Restore points use this machine's time, and expire by whichever clock"
-                            + " is earlier. Correct the wrong clock");
+                            + " the source's. Restore points are timestamped with this machine's clock. Retention"
+                            + " (--keep) uses the clock that is behind. Synchronize the clocks with NTP");
         }
     }
 

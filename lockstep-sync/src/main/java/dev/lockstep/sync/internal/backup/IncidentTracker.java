@@ -383,7 +383,7 @@ final class IncidentTracker {
 
     private static String restoreAdvice(LossCandidate candidate, String name, RecordedMoment moment) {
         String subject = switch (candidate) {
-            case LAST, PEAK -> "The last restore point before that";
+            case LAST, PEAK -> "The last restore point before the loss";
             case EARLIEST ->
                 "The exact start of the loss is unknown. The earliest candidate restore point, " + moment.time() + ",";
             case LATEST -> "The latest candidate restore point, " + moment.time() + ",";
@@ -396,8 +396,9 @@ final class IncidentTracker {
     /** Empty unless a larger loss is pinned in place of this one. */
     private static String expiryNote(BackupFolder backup, String name) throws IOException {
         return Retention.pinnedInsteadOf(reopen(backup), name)
-                .map(other -> ". This restore point is not pinned and will expire according to --keep, because " + other
-                        + " has more keys and is pinned. To pin this restore point instead, run backup --release "
+                .map(other -> ". This restore point will expire according to --keep. The backup has already pinned"
+                        + " (kept indefinitely) " + other
+                        + " from a larger loss. To pin the new one instead, run backup --release "
                         + other)
                 .orElse("");
     }

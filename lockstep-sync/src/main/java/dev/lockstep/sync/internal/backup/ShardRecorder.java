@@ -243,8 +243,9 @@ final class ShardRecorder {
                     Generation generation, @Nullable Generation former, NodeAddress node, String reason) {
                 if (former != null && !former.replicationId().equals(generation.replicationId())) {
                     warn("is taking a new snapshot, because the replication ID of " + node
-                            + " has changed. This is normal after a restart, a failover or a period without replicas."
-                            + " Otherwise, check that the address still points to the same server");
+                            + " has changed. This is normal after a restart or a failover, or when repl-backlog-ttl"
+                            + " has expired. If none of these applies, check that the address still points to the same"
+                            + " server");
                 }
             }
 
@@ -446,9 +447,9 @@ final class ShardRecorder {
 
     private void onUnknownCommand() {
         hasUnknownCommand = true;
-        warn("contains an unknown command, possibly renamed with rename-command. A new snapshot is being taken."
-                + " Restore points between that command and the new snapshot can only be restored to a server with"
-                + " the same command names. To record renamed commands under their original names, grant the user"
+        warn("contains an unknown command, possibly renamed with rename-command; taking a new snapshot. Until it"
+                + " completes, new restore points can only be restored to a server with the same command names. To let"
+                + " the backup recognize renamed commands, grant the user"
                 + " +command|info");
     }
 

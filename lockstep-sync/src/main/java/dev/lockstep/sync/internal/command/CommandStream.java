@@ -192,8 +192,8 @@ public final class CommandStream {
             throw new StreamStopsException(
                     "The replication stream contains an error reply at offset " + (bufferOffset + readIndex)
                             + "; expected a command. Some managed services reject third-party replicas with such an"
-                            + " error. If a new full copy also fails, delete sync's checkpoint keys (lockstep:ck:*)"
-                            + " on the target, and use --way key-by-key",
+                            + " error. Start a new full copy. If the error recurs, delete sync's checkpoint keys"
+                            + " (lockstep:ck:*) on the target, and use --way key-by-key",
                     bufferOffset + readIndex,
                     "an error reply; expected a command");
         }
@@ -285,7 +285,7 @@ public final class CommandStream {
             throw malformed(
                     readIndex,
                     "EXEC or DISCARD without MULTI",
-                    "MULTI first (the stream may have been resumed inside a transaction)");
+                    "a preceding MULTI (the stream may have been resumed inside a transaction)");
         }
         addCommandToUnit();
         return true;

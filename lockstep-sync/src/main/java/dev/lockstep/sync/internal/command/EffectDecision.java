@@ -58,8 +58,8 @@ public final class EffectDecision {
         String replacement = command.replicatedAs();
         if (replacement != null) {
             return new CommandEffect.Refused(command.commandName() + " was replicated verbatim; expected " + replacement
-                    + ". Replaying the command on the target could give a different result. For a script or"
-                    + " function, set lua-replicate-commands to yes on the source. Then start a new full"
+                    + ". Replaying the command on the target could give a different result. If it is a script or"
+                    + " function, set lua-replicate-commands to yes on the source. Start a new full"
                     + " copy");
         }
         return switch (command) {

@@ -157,8 +157,8 @@ final class CutOverComparison implements AutoCloseable {
                     + " comparison.";
         }
         return copier instanceof KeywiseCopier keywise && !keywise.seesAllChanges()
-                ? "Cannot confirm that the source reports every change, so every key is read again after the writers"
-                        + " have stopped. The application's downtime includes this full scan."
+                ? "The source may not send a notification for every change, so sync will rescan all keys after the"
+                        + " writers have stopped. The application's downtime includes this full scan."
                 : null;
     }
 

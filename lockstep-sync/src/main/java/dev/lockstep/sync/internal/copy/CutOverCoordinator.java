@@ -343,8 +343,8 @@ final class CutOverCoordinator implements CutOverTask {
         copier.throwIfFailed();
         if (!followers.awaitAcks(this::checkPause)) {
             throw new IllegalStateException(
-                    "Internal error: a sync process (--member) stopped for the cut-over although its keys differ"
-                            + " between source and target");
+                    "Internal error: a sync process (--member) reported differences between source and target after it"
+                            + " had stopped copying for the cut-over");
         }
         if (stopMode != WriteStopMode.ASK) {
             pause.renewAndVerify();

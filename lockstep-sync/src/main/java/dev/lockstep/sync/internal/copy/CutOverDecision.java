@@ -91,7 +91,7 @@ final class CutOverDecision {
         if (attempt == MAX_COMPARISON_ATTEMPTS) {
             throw new SyncException("Cannot track which keys change during the comparison. Gave up after "
                     + MAX_COMPARISON_ATTEMPTS
-                    + " attempts, the last of which failed because "
+                    + " attempts; the last one failed because "
                     + invalidationReason
                     + ". Writes were not paused, and the cut-over was aborted. Try again, or add"
                     + " --compare-paused to compare everything while writes are paused");
@@ -184,7 +184,8 @@ final class CutOverDecision {
         }
         if (stopMode == WriteStopMode.ASK && writtenPrimary != null) {
             throw new SyncException("A client wrote to source node " + writtenPrimary
-                    + " just as sync stopped for the cut-over. Do not switch to the target. Stop all writers, restart"
+                    + " just as sync stopped for the cut-over, so the target may be missing that write. Do not"
+                    + " switch to the target. Stop all writers, restart"
                     + " sync, and retry the cut-over");
         }
         requireNoWrite(writtenPrimary);

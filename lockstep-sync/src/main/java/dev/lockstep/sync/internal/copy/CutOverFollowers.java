@@ -202,7 +202,7 @@ final class CutOverFollowers implements AutoCloseable {
                 // ended.
                 sender.send(Long.toHexString(context.newCopyId()), options);
             } catch (InterruptedException e) {
-                failure = "The cut-over request to that process was withdrawn";
+                failure = "Interrupted while waiting for that process to respond";
             } catch (RuntimeException e) {
                 failure = String.valueOf(e.getMessage());
             }

@@ -108,7 +108,8 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
         }
         if (!pauses) {
             listener.step("Writes on the source " + (options.mayPause() ? "cannot be paused" : "will not be paused")
-                    + ", so you will be told when to stop the writers. Keep them running until then.");
+                    + ", so you must stop the writing clients yourself. Keep them running until this command prompts"
+                    + " you.");
         }
         return new CutOverRequest.Options(options.hold(), pauses, options.comparesPaused(), options.minQuietPeriod());
     }

@@ -273,7 +273,8 @@ final class CutOverRequestReceiver implements AutoCloseable {
                         }
                     });
             if (!result.cutOver().done()) {
-                notifySafely(() -> listener.step("The cut-over was aborted, because the comparison result is "
+                notifySafely(() -> listener.step("The cut-over was aborted, because comparing source and target gave"
+                        + " the result "
                         + result.verification().verdict() + ". Sync keeps running."));
             }
             updateStatus(current -> current.withResult(result));

@@ -331,9 +331,9 @@ public final class CutOverRequestSender implements AutoCloseable {
         CutOver reported = result.cutOver();
         if (age.compareTo(reported.held()) >= 0) {
             return status.withFailure("The cut-over completed " + age.toSeconds()
-                    + " s ago, but this command only received the result now, and the write pause on the"
-                    + " source has ended. Do not switch the application unless lockstep verify finds source and"
-                    + " target equal. If they differ, restart sync, which prints the next steps");
+                    + " s ago, but the result arrived too late: the write pause on the source has ended. Run lockstep"
+                    + " verify, and switch the application only if source and target are equal. Otherwise, restart"
+                    + " sync, which prints the next steps");
         }
         CutOver adjusted = new CutOver(
                 reported.done(), reported.paused().plus(age), reported.held().minus(age));
@@ -347,8 +347,8 @@ public final class CutOverRequestSender implements AutoCloseable {
                         + " did not accept the cut-over request within "
                         + ACCEPT_TIMEOUT.toSeconds()
                         + " s. Nothing has changed. If that process is starting or has just crashed, try again once"
-                        + " it is running. Sync does not accept requests if it runs with --cut-over or"
-                        + " --until-caught-up, is an older version, or is embedded without Sync.acceptOrders";
+                        + " it is running. Otherwise, check that it is a current version, and runs without --cut-over"
+                        + " and --until-caught-up. With the Java API, call Sync.acceptOrders";
     }
 
     private String missingStatusMessage() throws RetryLaterException, InterruptedException {

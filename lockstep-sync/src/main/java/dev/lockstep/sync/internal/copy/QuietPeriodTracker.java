@@ -107,7 +107,7 @@ final class QuietPeriodTracker {
         String describe() {
             return "No writes on the source for " + formatSeconds(quietFor)
                     + (writeSamples == 0
-                            ? ", that is, since monitoring began."
+                            ? " (since monitoring began)."
                             : ". In the preceding " + formatSeconds(observedBefore)
                                     + ", the longest gap between writes was " + formatSeconds(longestGap) + ".");
         }

@@ -153,8 +153,8 @@ public final class RunningCopy implements AutoCloseable {
     private SourceCopier startCopier(CopyRecord stored) {
         if (context.selection().slots().isEmpty()) {
             LOG.warn(
-                    "Sync process {} has nothing to copy and stays idle: the source had fewer shards than there are"
-                            + " sync processes (--member)",
+                    "Sync process {} has nothing to copy and stays idle: all source shards are assigned to other sync"
+                            + " processes (--member)",
                     context.options().member);
             return new IdleCopier();
         }

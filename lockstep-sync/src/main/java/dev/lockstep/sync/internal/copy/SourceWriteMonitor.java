@@ -60,8 +60,8 @@ final class SourceWriteMonitor implements AutoCloseable {
             return error == null
                     ? quiet.describe()
                     : quiet.describe() + " The last check for writes failed: " + error
-                            + ". Any write since the previous check is missing from the target; compare source and"
-                            + " target before you switch.";
+                            + ". If a client has written to the source since the previous check, the target is missing"
+                            + " that write. Compare source and target before you switch.";
         }
     }
 

@@ -180,7 +180,8 @@ final class TargetHandOver implements AutoCloseable {
     /** What the user has to do if the copy has ended with a failed cut-over. */
     String recoveryAdvice() {
         return mark != null && markRemovalFailed
-                ? "The target may still be marked as cut over, so start sync again with" + " --overwrite-cut-over "
+                ? "The target may still have a marker that records a completed cut-over. To override it, start sync"
+                        + " again with --overwrite-cut-over "
                         + mark.time()
                 : "Start sync again";
     }
@@ -199,8 +200,9 @@ final class TargetHandOver implements AutoCloseable {
             return proof.holds();
         } catch (SyncException e) { // its text would not say that sync has to be restarted
             throw new SyncException(
-                    "The target failed while the sync metadata keys were being deleted, and could not be"
-                            + " compared again. The source accepts writes again; restart sync",
+                    "Cannot confirm that the target still matches the source after a target failure in the last step"
+                            + " of the cut-over (deleting the sync metadata keys). The source accepts writes again;"
+                            + " restart sync",
                     e);
         }
     }

@@ -57,9 +57,9 @@ final class FunctionLibraryLoader {
         if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
             if (!librariesToLoad.isEmpty() && context.selection().isAll()) {
                 throw new OperatorNeededException("The files contain the function libraries " + names(librariesToLoad)
-                        + ", but servers older than Redis 7.0 do not support functions. Choose a newer target."
-                        + " To load the keys without the libraries, add any key filter, such as --exclude"
-                        + " 'lockstep:*'");
+                        + ", but servers older than Redis 7.0 do not support functions. Choose a newer target. Or add"
+                        + " a key filter such as --exclude 'lockstep:*', since a filtered load skips unsupported"
+                        + " libraries");
             } else if (!librariesToLoad.isEmpty()) {
                 warn("Skipping the function libraries in the files, because servers older than Redis 7.0"
                         + " do not support functions");

@@ -53,7 +53,8 @@ public final class LoadRun {
     private static final int RESERVE_BYTES = 4 << 20;
 
     private static final String PARTIAL_LOAD_ADVICE =
-            "The target contains only part of the data, possibly with TTLs that are too long."
+            "The target contains only part of the data, and some keys may still have a placeholder TTL instead of"
+                    + " their real one."
                     + " Repeat the load with --existing replace";
     private static final String PARTIAL_KEEP_ADVICE =
             "The target's existing keys were not modified, but some of the missing keys may have"

@@ -46,9 +46,9 @@ final class UnfinishedLoadMarker {
         String deleteCommand = "DEL '" + key + "' on the target";
         if (earlierLoadSelected(KeySelection.ALL) || earlierLoadSelected(context.selection())) {
             throw new OperatorNeededException(problem
-                    + ", which --existing keep would preserve. Repeat that load with --existing replace,"
-                    + " which also discards later application writes to the selected keys. Or, to accept"
-                    + " the keys as they are, run " + deleteCommand);
+                    + ". --existing keep would not correct them. Repeat that load with --existing replace; this"
+                    + " discards any application writes to the selected keys. To continue with --existing keep anyway,"
+                    + " first run " + deleteCommand);
         }
         if (earlierMarker != null) {
             context.warnings()

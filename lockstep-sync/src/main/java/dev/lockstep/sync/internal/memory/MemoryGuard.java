@@ -328,7 +328,8 @@ public final class MemoryGuard implements WriteAdmission {
                 }
                 if (timedOut || headroomBytes(facts) < -profile.reserveBytes / 4) {
                     throw new TargetFullException("Stopped loading data, because target node " + primary.address()
-                            + " is nearly out of memory, and its remaining memory is reserved for applications."
+                            + " is nearly out of memory. Lockstep leaves some memory free so that other clients can"
+                            + " still write."
                             + " The server had "
                             + TargetMemory.formatMegabytes(LimitedNode.usedBytes(facts)) + " in use (maxmemory "
                             + TargetMemory.formatMegabytes(facts.number("maxmemory")) + ")"

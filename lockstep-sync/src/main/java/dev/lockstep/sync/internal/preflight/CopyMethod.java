@@ -35,7 +35,7 @@ public record CopyMethod(Kind kind, String refusal) {
         KEYWISE_CHOSEN_TOO_LATE
     }
 
-    private static final String REFUSED_IN_EARLIER_RUN = "detected when this sync first started";
+    private static final String REFUSED_IN_EARLIER_RUN = "as detected in an earlier run of this sync";
 
     private static final String KEYWISE_GUARANTEE =
             "The target matches the source once writes stop. Until then, keys arrive in any"

@@ -34,8 +34,8 @@ public final class CutOverChecks {
     private static final Pattern BAD_TIMEOUT = Pattern.compile("(?i)timeout is not an integer");
 
     private static final String NO_PAUSE_ADVICE =
-            "omit --cut-over, and finish the running copy with lockstep cut-over --to TARGET,"
-                    + " which tells you when to stop the writers. Or stop the writers first, and add"
+            "start sync without --cut-over, and then run lockstep cut-over --to TARGET, which tells you when to stop"
+                    + " the writers. Or stop the writers first, and add"
                     + " --writes-stopped";
 
     private final ServerAccess source;

@@ -168,11 +168,11 @@ public record InspectedDeployment(
                 .ifPresent(copy -> findings.add(new Finding(
                         Weight.FAILS,
                         "The source is itself a copy of the target, so every write would be replicated in an"
-                                + " endless loop. End the sync in the opposite direction with lockstep cut-over"
-                                + " (add --source-lost if its source is gone). If that sync has already ended,"
-                                + " delete the source's keys that begin with "
+                                + " endless loop. First end the reverse sync with lockstep cut-over (add --source-lost"
+                                + " if its source is gone). If it has already ended, delete its leftover metadata: the"
+                                + " source's keys that begin with "
                                 + copy.getKey().prefix()
-                                + ". If it must keep running, select only keys that it excludes",
+                                + ". To sync in both directions, select disjoint sets of keys",
                         "")));
         findings.addAll(target.checkSharedTarget(selection));
         return findings;

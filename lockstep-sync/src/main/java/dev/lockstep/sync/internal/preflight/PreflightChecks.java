@@ -256,8 +256,8 @@ final class PreflightChecks {
             warn(
                     "The source has modules that the target lacks: " + String.join(", ", missing)
                             + ". Sync will fail at the first key that uses a data type of these modules",
-                    "Load the modules on the target, or stop using them on the source. --exclude"
-                            + " can skip their keys, but their commands are still replicated");
+                    "Load the modules on the target, or stop using them on the source. --exclude can skip their keys,"
+                            + " but cannot filter their commands out of the replication stream");
         }
     }
 

@@ -44,7 +44,7 @@ final class SentinelTimeoutCheck {
                             "Sentinel " + sentinel.connection().node()
                                     + " would fail over a primary whose writes are paused, because down-after-milliseconds"
                                     + " is " + downAfterMillis + "; expected at least " + MIN_DOWN_AFTER_MILLIS
-                                    + ". Raise it on each sentinel first, and restore it afterwards: SENTINEL SET "
+                                    + ". For the duration of the cut-over, raise it on each sentinel: SENTINEL SET "
                                     + name
                                     + " down-after-milliseconds 30000. Or stop the writers yourself, and use lockstep"
                                     + " cut-over --no-pause");

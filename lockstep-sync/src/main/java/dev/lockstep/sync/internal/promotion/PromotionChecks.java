@@ -89,7 +89,7 @@ final class PromotionChecks {
         }
         if (!selection.toString().equals(KeySelection.ALL.toString())) {
             warnings.add("The target was synced with key filters or mappings (" + selection
-                    + "). Pass the same options to verify. When syncing back, select only these keys"
+                    + "). Pass the same options to verify. To sync back, select only the copied keys"
                     + " and reverse each mapping (a=b becomes b=a); otherwise all other keys on the"
                     + " original source are deleted");
         }

@@ -277,7 +277,7 @@ public final class PromotionRun {
 
     private void restoreExpiryTimes(TargetNodes writer, CopyContext context)
             throws RetryLaterException, InterruptedException {
-        progress.accept("Restoring the original TTLs, which sync extends until it has caught up with the source ...");
+        progress.accept("Restoring the original TTLs, which sync extended while catching up with the source ...");
         long[] scanned = {0};
         TargetKeyScan scan = new TargetSweep(writer, SlotSets.all(), context.selection())
                 .expiryScan((database, key, millis) -> {

@@ -231,8 +231,8 @@ final class CatchUp implements StreamApplier.Inspector {
             recordWriter.writePhase(ShardRecord.Phase.LIVE); // spares a promotion its scan
         }
         LOG.warn(
-                "Source shard {} is not sending data. Sync had extended the TTLs of its keys on the target while"
-                        + " catching up, and has now restored the original TTLs",
+                "Restored the original TTLs on the target, because source shard {} has stopped sending data."
+                        + " Sync had extended them temporarily while catching up",
                 session.shardNumber());
     }
 

@@ -61,8 +61,8 @@ final class LateWriteRepairs {
 
     static void warnOfSkippedPrecaution(CopyContext context, String reason) {
         context.warnings()
-                .accept("Cannot check some results of commands such as LMOVE, SUNIONSTORE and HINCRBY against the"
-                        + " source, because " + reason
+                .accept("Cannot confirm that commands such as LMOVE, SUNIONSTORE and HINCRBY had the same result on"
+                        + " source and target, because " + reason
                         + ". If such commands use keys with a TTL, the target may differ from the source; run"
                         + " lockstep verify");
     }

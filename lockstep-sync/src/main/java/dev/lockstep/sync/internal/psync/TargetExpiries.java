@@ -89,8 +89,7 @@ final class TargetExpiries {
             hasLoggedOverflow = true;
             LOG.warn(
                     "Source shard {} has more keys with a TTL than can be tracked in the heap. No data is lost, but"
-                            + " sync sends more commands to the target and re-reads new keys with a"
-                            + " TTL from the source. Increase the heap (-Xmx) to avoid this",
+                            + " sync puts extra load on the source and the target. To avoid this, increase -Xmx",
                     session.shardNumber());
         }
         if (areEvictedKeysDue() && scanEndMillis != UNSCANNED && clock.nowMillis() >= nextRescanMillis) {

@@ -89,9 +89,9 @@ public final class CopyRegistry {
                                 + " other syncs are no longer used, " + removalAdvice(entries.keySet());
             }
             if (hasUnnamed) {
-                return "Cannot use --copy-name: the target is used by another sync that has no name. Stop that sync,"
-                        + " delete the target's keys with the prefix " + MetadataKeys.PREFIX
-                        + ", and restart that sync with its own --copy-name";
+                return "Cannot use --copy-name: the target is used by another sync that has no name. Stop the other"
+                        + " sync, delete its metadata keys (prefix " + MetadataKeys.PREFIX
+                        + ") from the target, and restart it with its own --copy-name";
             }
             for (String name : otherNames(metadataKeys)) {
                 String other = String.valueOf(entries.get(name));

@@ -85,7 +85,7 @@ public record CutOverMark(KeySelection selection, Instant time, String copyName,
                 .map(mark -> "Cannot sync: a cut-over from " + mark.source + " to this target completed at "
                         + mark.time
                         + ", and syncing would overwrite what the application has written since. Nothing was"
-                        + " overwritten. Remove this sync from its process supervisor. To overwrite the target, add"
+                        + " overwritten. Disable any automatic restart of this sync. To overwrite the target, add"
                         + " --overwrite-cut-over " + mark.time)
                 .orElse(null);
     }

@@ -91,8 +91,8 @@ public final class Fence {
                 warnings.accept("Target node " + primary.address()
                         + " rejects CLIENT LIST or CLIENT KILL, and " + refusal
                         + ". After a reconnect, a delayed write from the old connection may therefore be applied"
-                        + " twice or overwrite a newer value. Grant +client|list +client|kill, or +watch;"
-                        + " otherwise run lockstep verify after each lost connection");
+                        + " twice or overwrite a newer value. Grant either +client|list +client|kill or +watch."
+                        + " If you cannot, run lockstep verify after each lost connection");
             }
         }
     }

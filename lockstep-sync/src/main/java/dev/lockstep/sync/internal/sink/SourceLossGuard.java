@@ -169,8 +169,8 @@ public final class SourceLossGuard {
                 Locale.ROOT,
                 "The source %s has lost its data: it came back %s. Syncing would delete %,d of the %,d"
                         + " keys that the target holds for the shard, so nothing was changed. If you need those"
-                        + " keys, move the application to the target, or restore the source. After a restore, or"
-                        + " if the keys were deleted on purpose while sync was not running, start with"
+                        + " keys, move the application to the target, or restore the source. Once the source has"
+                        + " the data you want, restart sync with"
                         + " --accept-loss to make the target match the source",
                 primaryIn(lossEntry),
                 restartDescription,

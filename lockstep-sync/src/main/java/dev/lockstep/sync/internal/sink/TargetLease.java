@@ -190,8 +190,8 @@ public final class TargetLease {
                 throw new RetryLaterException("another command is already promoting the target");
             }
             lostReason = isPromoted
-                    ? "Sync has stopped, because the target was promoted with cut-over --source-lost. Remove this"
-                            + " sync from its process supervisor"
+                    ? "Sync has stopped, because the target was promoted with cut-over --source-lost. Disable any"
+                            + " automatic restart of this sync"
                     : rejection;
             throwIfLost();
         }

@@ -107,8 +107,8 @@ public final class SourceChecks {
                         : new Finding(
                                 Weight.WARNING,
                                 "Source node " + server.address()
-                                        + " has a new replication ID, so sync will make a full copy. If the source turns"
-                                        + " out to have lost most of its keys, sync will stop to protect the target",
+                                        + " has a new replication ID, so sync will make a full copy. If the source has"
+                                        + " lost most of its keys, sync will stop and keep them on the target",
                                 advice));
     }
 

@@ -225,8 +225,9 @@ public final class DeploymentSelector {
             warnings.accept(
                     selected.countShared(formerIds) > 0
                             ? "switching back to the previous deployment at " + selected.addresses
-                                    + ", which is reachable again. It is missing the writes made to the other deployment in the meantime"
-                            : "every known server was replaced or has been unreachable for " + SILENCE.toSeconds()
+                                    + ", which is reachable again. It is missing the writes made since Lockstep switched away from it"
+                            : "all servers of the current deployment have been replaced, or unreachable for "
+                                    + SILENCE.toSeconds()
                                     + " s. Switching to the new deployment at " + selected.addresses
                                     + ". If the servers were not replaced on purpose, correct the URI and restart"
                                     + " this process");
@@ -244,7 +245,7 @@ public final class DeploymentSelector {
                         && countSeeds(group) == countSeeds(selected);
                 warnings.accept("ignoring a different deployment found at " + group.addresses
                         + (tied
-                                ? ". The URI lists the same number of addresses for both deployments, so Lockstep"
+                                ? ". The addresses in the URI are split evenly between two deployments, so Lockstep"
                                         + " uses the deployment listed first, at "
                                         + selected.addresses
                                 : "")

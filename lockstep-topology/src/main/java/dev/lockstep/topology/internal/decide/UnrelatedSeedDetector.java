@@ -48,8 +48,9 @@ public final class UnrelatedSeedDetector {
                 && primary.polledAtNanos() - sinceNanos > 0
                 && warnedSeeds.add(seed.address())) {
             warnings.accept(
-                    seed.address() + " has unrelated data and is ignored; using " + primary.address()
-                            + " instead. If the ignored address belongs to another deployment, correct the URI or its DNS records");
+                    seed.address() + " has unrelated data: its replication history does not match that of primary "
+                            + primary.address()
+                            + ". Ignoring the address; if it belongs to another deployment, correct the URI or its DNS records");
         }
     }
 }

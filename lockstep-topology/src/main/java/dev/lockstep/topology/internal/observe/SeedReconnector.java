@@ -87,9 +87,9 @@ final class SeedReconnector {
                 && !seedReplicationId.equals(lastWarnedReplicationId)) {
             lastWarnedReplicationId = seedReplicationId;
             LOG.warn(
-                    "The configured address {} points to a primary with different data. Commands still go to {}, which"
-                            + " was promoted in a failover. If the configured address is correct, restart"
-                            + " this application",
+                    "The configured address {} points to a primary with an unrelated replication history. Commands"
+                            + " still go to {}, which was promoted in a failover. To use the configured address"
+                            + " instead, restart this application",
                     seed.address(),
                     primary.address());
         }

@@ -48,8 +48,8 @@ final class ClusterSwitchover {
     private static final Duration CONVERGENCE_TIMEOUT = Duration.ofSeconds(10);
     private static final Duration SLOT_AGREEMENT_TIMEOUT = Duration.ofSeconds(10);
 
-    private static final String LATE_TAKEOVER_HINT = "If the replica was only stalled, it may still complete"
-            + " the failover, without data loss; check its log";
+    private static final String LATE_TAKEOVER_HINT =
+            "The replica may still complete the failover later, without data loss; check its log";
     private static final String VOTE_INTERVAL_HINT =
             "Primaries vote on a failover of the same shard at most once per 2 x"
                     + " cluster-node-timeout; if the shard failed over recently, retry later. ";

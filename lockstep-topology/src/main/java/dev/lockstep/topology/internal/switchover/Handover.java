@@ -122,7 +122,10 @@ final class Handover {
             setPingPeriod(periodSeconds); // checks the permission
         } catch (RedisCommandExecutionException e) {
             LOG.info(
-                    "Cannot suspend the replication pings of {} during the switchover: {}", oldPrimary, e.getMessage());
+                    "Cannot raise {} on {} ({}); continuing the switchover with the current value",
+                    PING_PERIOD_SETTING,
+                    oldPrimary,
+                    e.getMessage());
             return;
         }
         originalPingPeriodSeconds = periodSeconds;
@@ -160,9 +163,14 @@ final class Handover {
             descriptions.add(candidate + " is at "
                     + (info == null
                             ? "an unknown offset"
-                            : "offset " + info.position().brief()));
+                            : describe(info.position(), finalPosition)));
         }
-        return "the primary is at offset " + finalPosition.brief() + ", " + String.join(", ", descriptions);
+        return "the primary is at offset " + finalPosition.offset() + ", " + String.join(", ", descriptions);
+    }
+
+    private static String describe(Position replica, Position primary) {
+        return "offset " + replica.offset()
+                + (replica.replicationId().equals(primary.replicationId()) ? "" : " of a different replication ID");
     }
 
     /** Has the sentinel promote a replica. Returns that replica with its INFO as a primary. */
@@ -297,9 +305,9 @@ final class Handover {
         Position forkPosition = new Position(finalPosition.replicationId(), info.forkOffset());
         if (forkPosition.offset() < finalPosition.offset()) {
             throw SwitchoverErrors.leftChanged("The switchover lost writes: " + to
-                    + " is the primary, and its replication history diverged from the old primary's at "
-                    + forkPosition.brief() + ", but writes were acknowledged up to " + finalPosition.brief()
-                    + ". The new primary must have restarted with less data after it was checked");
+                    + " was promoted at replication offset " + forkPosition.offset()
+                    + ", but the old primary had acknowledged writes up to offset " + finalPosition.offset()
+                    + ". The replica probably restarted with less data just before its promotion");
         }
         if (decision.target() != null && !decision.target().equals(to)) {
             remarks.add("The sentinels chose " + to + " instead of " + decision.target()
@@ -325,9 +333,9 @@ final class Handover {
                             risk -> context.warn(
                                     "Skipped CONFIG REWRITE on the old primary " + group.primary()
                                             + ": after a rewrite, " + risk
-                                            + ". Before restarting the server, point replicaof in its configuration"
-                                            + " file to the new primary."
-                                            + " Otherwise it starts as a primary until the sentinels demote it and rewrite the file"),
+                                            + ". Set replicaof in its configuration file to the new primary, or the"
+                                            + " server will restart as a primary until the sentinels demote it and"
+                                            + " rewrite the file"),
                             () -> oldPrimary.execute("CONFIG", "REWRITE"));
         } catch (RedisException e) {
             LOG.info(

@@ -292,9 +292,9 @@ final class SentinelSwitchover {
                 if (!replica.equals(group.primary())) {
                     RewriteRisk.assess(context.dataNode(replica))
                             .ifPresent(risk -> context.warn(
-                                    "As in any failover, the sentinels will run CONFIG REWRITE on " + replica
-                                            + ". After that, " + risk + ". Check for such declarations before"
-                                            + " restarting the server"));
+                                    "The sentinels will run CONFIG REWRITE on " + replica
+                                            + ", as in any failover. After a rewrite, " + risk
+                                            + ". Remove any duplicate declarations before restarting the server"));
                 }
             } catch (RedisException e) {
                 LOG.info("Cannot determine whether CONFIG REWRITE is safe on {}: {}", replica, e.getMessage());

@@ -65,8 +65,8 @@ final class SuccessorCheck {
             throw SwitchoverErrors.refused(
                     String.join("; ", objections)
                             + ". To proceed anyway, add --accept-differences (in Java: acceptDifferences)"
-                            + ". Run lockstep doctor to see a permanent fix. To fix the problem until the server"
-                            + " restarts, run these commands",
+                            + ". For a permanent fix, run lockstep doctor. For a temporary fix (lost when the"
+                            + " server restarts), run these commands",
                     fixCommands);
         }
     }
@@ -115,8 +115,8 @@ final class SuccessorCheck {
                 objections.add(message + ", and " + usageNote
                         + (hasQuote
                                 ? ". Copy this user only to a server that uses an aclfile: the user's ACL rules"
-                                        + " contain a quote character, which otherwise prevents a restart after"
-                                        + " CONFIG REWRITE"
+                                        + " contain a quote character, so a server without an aclfile would fail to"
+                                        + " restart after CONFIG REWRITE"
                                 : ""));
                 fixCommands.add(hasQuote ? ShellText.decision(copyCommand) : copyCommand);
             }

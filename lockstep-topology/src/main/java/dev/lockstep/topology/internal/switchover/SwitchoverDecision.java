@@ -177,10 +177,9 @@ record SwitchoverDecision(
             if (flagging != null) {
                 throw SwitchoverErrors.refused(
                         messagePrefix + "sentinel " + flagging.address() + " flags replica " + successor
-                                + " as down, although this host can reach the replica. The flag would remain after a"
-                                + " switchover. Unless the network between the sentinel and the replica is down, the"
-                                + " replica is rejecting the sentinel's credentials (auth-user, auth-pass). To copy"
-                                + " the primary's ACL users to the replica, run",
+                                + " as down, although this host can reach the replica. Either the sentinel cannot"
+                                + " reach the replica, or the replica rejects the sentinel's credentials (auth-user,"
+                                + " auth-pass). To fix the credentials, copy the primary's ACL users to the replica",
                         List.of(AclCommands.copyUsers(group.cli(), group.primary(), successor)));
             }
         }

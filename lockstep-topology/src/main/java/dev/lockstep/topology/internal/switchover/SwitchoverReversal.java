@@ -91,9 +91,9 @@ record SwitchoverReversal(
             return "To let all nodes replicate from " + newPrimary + ", run:\n  "
                     + String.join("\n  ", loginsAtNewPrimary.fixCommands());
         }
-        return "Search the server log on " + describeNodes() + " for \"Unable to AUTH\". Where it appears, set"
-                + " masteruser and masterauth to credentials that " + newPrimary
-                + " accepts. To get the commands that set them, run lockstep doctor as a user with CONFIG GET"
+        return "Search the server log on " + describeNodes() + " for \"Unable to AUTH\". If you find it, set"
+                + " masteruser and masterauth on that server to credentials that " + newPrimary
+                + " accepts. For the exact commands, run lockstep doctor as a user with CONFIG GET"
                 + " permission";
     }
 }
