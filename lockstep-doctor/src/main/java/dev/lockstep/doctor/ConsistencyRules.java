@@ -59,7 +59,7 @@ final class ConsistencyRules {
     private static void passwords(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             Trials.Logins logins = facts.trials().logins().getOrDefault(shard.name(), Trials.Logins.FINE);
-            FixText fix = FixText.of(Message.of("doctor.passwords-differ.fix")).add(loginFix(shard, logins.fixes()));
+            FixText fix = loginFix(shard, logins.fixes());
             shard.all()
                     .filter(successor -> logins.refusals().containsKey(successor.address()))
                     .forEach(successor -> reporter.error(
@@ -96,22 +96,23 @@ final class ConsistencyRules {
                                 case BY_HAND -> FixText.of(fix.lineMessage());
                             }));
         }
-        // A failing login may be all that has kept a replica from syncing with a primary that restarted empty. If a
-        // replica may have more data, the commands are therefore commented out.
+        // A failing login may be all that keeps a server from syncing: a replica whose primary restarted empty, or a
+        // former primary
+        // that is about to be demoted. If it may have more data, the summary says so, and the commands are commented
+        // out.
         long primaryKeys = shard.all().findFirst().map(Server::keys).orElse(0L);
         return shard.replicas().stream()
-                .filter(replica -> replica.info().is("master_link_status", "down")
+                .filter(replica -> (replica.info().is("master_link_status", "down") || replica.isPrimary())
                         && (replica.keys() > 2 * primaryKeys || mayHaveDataMissingOnPrimary(replica, shard.primary())))
                 .findFirst()
-                .map(holder -> new FixText()
-                        .addOptIn(
-                                Message.of(
-                                        "doctor.passwords-differ.overwrite",
-                                        holder.where(),
-                                        Server.formatKeys(holder.keys()),
-                                        Server.formatKeys(primaryKeys)),
-                                fixText))
-                .orElse(fixText);
+                .map(holder -> FixText.of(Message.of(
+                                "doctor.passwords-differ.back-up",
+                                holder.where(),
+                                Server.formatKeys(holder.keys()),
+                                Server.formatKeys(primaryKeys)))
+                        .addOptIn(Message.of("doctor.passwords-differ.fix"), fixText))
+                .orElseGet(() ->
+                        FixText.of(Message.of("doctor.passwords-differ.fix")).add(fixText));
     }
 
     private static boolean mayHaveDataMissingOnPrimary(Server replica, @Nullable Server primary) {

@@ -3,6 +3,8 @@ package dev.lockstep.doctor;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.ReplicationInfo;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 
 /**
@@ -54,7 +56,11 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
         FixText fix = new FixText().add(Message.of("doctor.split-brain.choose"));
         List<Server> withData =
                 primaries.stream().filter(server -> server.keys() > 0).toList();
-        for (Server source : withData) {
+        // The first server stays the primary, and the sentinels may demote the others at any moment. So these are saved
+        // first.
+        List<Server> mostUrgentFirst = new ArrayList<>(withData);
+        Collections.reverse(mostUrgentFirst);
+        for (Server source : mostUrgentFirst) {
             // With the time in its name, a second paste does not overwrite what the first one has saved.
             String file = source.address().toString().replaceAll("[^\\w.-]", "-") + "-$(date +%s).rdb";
             fix.addCommands(source.cliCommand("--rdb " + file));

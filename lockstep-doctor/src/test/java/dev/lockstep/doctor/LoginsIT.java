@@ -64,6 +64,22 @@ class LoginsIT {
     }
 
     @Test
+    void a_former_primary_with_data_of_its_own_is_not_let_in_without_a_decision() {
+        LocalRedis plan = LocalRedis.sentinel().replicas(1).password(SECRET).downAfter(Patient.NEVER);
+        try (LocalDeployment group = plan.start()) {
+            LocalServer former = group.replicas().get(0);
+            former.command("ACL", "SETUSER", "default", "-slaveof"); // or the sentinels would demote it
+            former.command("REPLICAOF", "NO", "ONE");
+            former.command("SET", "order", "paid");
+            Patient.set(former, "masterauth", "other");
+
+            assertThat(Patient.awaitFinding(group.uri(), "passwords-differ").cure())
+                    .startsWith("Back up 127.0.0.1:" + former.port())
+                    .doesNotContain("\nredis-cli");
+        }
+    }
+
+    @Test
     void a_server_is_open_only_if_it_answers_a_stranger() {
         try (LocalDeployment servers =
                 LocalRedis.standalone().user("app", SECRET).start()) {

@@ -37,8 +37,7 @@ final class CheckLabels {
                 "values read from the target that the source never had";
             case "thawed members that did not give way to their successor" ->
                 "paused sync processes that did not exit after being replaced";
-            case OTHER_MODE + "told by CLIENT TRACKING" ->
-                "sync processes that failed to fall back to CLIENT TRACKING";
+            case OTHER_MODE + "told by CLIENT TRACKING" -> "sync processes that failed to fall back to CLIENT TRACKING";
             case OTHER_MODE + "told by keyspace events" ->
                 "sync processes that failed to fall back to keyspace notifications";
             case OTHER_MODE + "in rounds" -> "sync processes that failed to fall back to periodic scans";

@@ -95,10 +95,9 @@ final class DrillOptions {
     @Option(
             names = "--without-psync",
             paramLabel = "HOW",
-            description =
-                    "With --workload sync, deny PSYNC on the source, so that sync must detect changes by another"
-                            + " method: tracking (CLIENT TRACKING), events (keyspace notifications) or none (repeated"
-                            + " full scans). Uses a fixed set of faults and, by default, 2000 writes per second.",
+            description = "With --workload sync, deny PSYNC on the source, so that sync must detect changes by another"
+                    + " method: tracking (CLIENT TRACKING), events (keyspace notifications) or none (repeated"
+                    + " full scans). Uses a fixed set of faults and, by default, 2000 writes per second.",
             order = 11)
     private @Nullable String withoutPsync;
 

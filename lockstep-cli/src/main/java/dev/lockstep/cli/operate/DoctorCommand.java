@@ -75,9 +75,8 @@ public final class DoctorCommand implements Callable<Integer> {
     @Option(
             names = "--format",
             paramLabel = "FORMAT",
-            description =
-                    "Report format: short, long (includes the fix commands) or auto. Default: auto (short on a"
-                            + " terminal, otherwise long).")
+            description = "Report format: short, long (includes the fix commands) or auto. Default: auto (short on a"
+                    + " terminal, otherwise long).")
     private Format format = Format.AUTO;
 
     @Option(

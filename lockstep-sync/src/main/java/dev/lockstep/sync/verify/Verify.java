@@ -192,9 +192,8 @@ public final class Verify {
      */
     public Verify patience(Duration patience) {
         if (patience.isNegative() || patience.isZero()) {
-            throw new IllegalArgumentException(
-                    "patience (the time to wait for a differing key to match) must be"
-                            + " positive, but was " + patience.toMillis() + " ms");
+            throw new IllegalArgumentException("patience (the time to wait for a differing key to match) must be"
+                    + " positive, but was " + patience.toMillis() + " ms");
         }
         this.patience = patience;
         return this;

@@ -158,8 +158,8 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
                 : "within " + timeout.toMillis() + " ms";
         threadLimitRejection.cancel(false);
         if (mark.position() == null && !shard.history.lacksReplicationInfo()) {
-            throw new StaleReadException("Cannot get the session's replication offset for shard " + shard.name()
-                    + " " + limit + ": " + shard.waitReason() + ". Retry when the shard has a primary");
+            throw new StaleReadException("Cannot get the session's replication offset for shard " + shard.name() + " "
+                    + limit + ": " + shard.waitReason() + ". Retry when the shard has a primary");
         }
     }
 

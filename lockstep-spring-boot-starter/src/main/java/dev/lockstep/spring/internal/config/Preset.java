@@ -29,10 +29,9 @@ public final class Preset implements BeanFactoryPostProcessor {
         String number =
                 Binder.get(environment).bind(PROPERTY, String.class).orElse("1").strip();
         if (!number.equals("1") && !number.equals("2")) {
-            throw new IllegalArgumentException(
-                    PROPERTY + " is '" + number
-                            + "'; expected 1 (the original defaults) or 2 (the recommended defaults). A higher number"
-                            + " needs a newer version of Lockstep");
+            throw new IllegalArgumentException(PROPERTY + " is '" + number
+                    + "'; expected 1 (the original defaults) or 2 (the recommended defaults). A higher number"
+                    + " needs a newer version of Lockstep");
         }
         return number.equals("2");
     }

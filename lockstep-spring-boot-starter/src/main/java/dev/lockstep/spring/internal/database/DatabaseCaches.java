@@ -188,8 +188,9 @@ public final class DatabaseCaches
                 ineffective.put(property, property + ".database is not set, and neither is .follow");
             } else if (settings.database() == Level.PREPARE
                     && !settings.follow().isEmpty()) {
-                ineffective.put(property + ".follow", "it does not apply with database=prepare, the migration step"
-                        + " before database=never-older");
+                ineffective.put(
+                        property + ".follow",
+                        "it does not apply with database=prepare, the migration step" + " before database=never-older");
             } else if (settings.database() == Level.NONE && !settings.follow().isEmpty()) {
                 ineffective.put(property + ".follow", property + ".database is none");
             }

@@ -63,8 +63,7 @@ public final class LockstepMeters implements MeterBinder {
         counters.add("writes.lost", LockstepStats::writesLost, "Acknowledged writes lost in a failover");
         counters.add("keys.repaired", LockstepStats::keysRepaired, "Keys deleted because their writes were lost");
         counters.add("failovers", LockstepStats::failovers, "Primary changes");
-        counters.add(
-                "rollbacks", LockstepStats::rollbacks, "Failovers that rolled back data already seen by callers");
+        counters.add("rollbacks", LockstepStats::rollbacks, "Failovers that rolled back data already seen by callers");
     }
 
     private record Counters(MeterRegistry registry, List<LockstepStats> stats) {

@@ -161,9 +161,7 @@ final class Handover {
         for (NodeAddress candidate : decision.candidates()) {
             ReplicationInfo info = infoByNode.get(candidate);
             descriptions.add(candidate + " is at "
-                    + (info == null
-                            ? "an unknown offset"
-                            : describe(info.position(), finalPosition)));
+                    + (info == null ? "an unknown offset" : describe(info.position(), finalPosition)));
         }
         return "the primary is at offset " + finalPosition.offset() + ", " + String.join(", ", descriptions);
     }
@@ -330,12 +328,11 @@ final class Handover {
             // restarting.
             RewriteRisk.assess(oldPrimary)
                     .ifPresentOrElse(
-                            risk -> context.warn(
-                                    "Skipped CONFIG REWRITE on the old primary " + group.primary()
-                                            + ": after a rewrite, " + risk
-                                            + ". Set replicaof in its configuration file to the new primary, or the"
-                                            + " server will restart as a primary until the sentinels demote it and"
-                                            + " rewrite the file"),
+                            risk -> context.warn("Skipped CONFIG REWRITE on the old primary " + group.primary()
+                                    + ": after a rewrite, " + risk
+                                    + ". Set replicaof in its configuration file to the new primary, or the"
+                                    + " server will restart as a primary until the sentinels demote it and"
+                                    + " rewrite the file"),
                             () -> oldPrimary.execute("CONFIG", "REWRITE"));
         } catch (RedisException e) {
             LOG.info(

@@ -291,10 +291,9 @@ final class SentinelSwitchover {
             try {
                 if (!replica.equals(group.primary())) {
                     RewriteRisk.assess(context.dataNode(replica))
-                            .ifPresent(risk -> context.warn(
-                                    "The sentinels will run CONFIG REWRITE on " + replica
-                                            + ", as in any failover. After a rewrite, " + risk
-                                            + ". Remove any duplicate declarations before restarting the server"));
+                            .ifPresent(risk -> context.warn("The sentinels will run CONFIG REWRITE on " + replica
+                                    + ", as in any failover. After a rewrite, " + risk
+                                    + ". Remove any duplicate declarations before restarting the server"));
                 }
             } catch (RedisException e) {
                 LOG.info("Cannot determine whether CONFIG REWRITE is safe on {}: {}", replica, e.getMessage());
