@@ -65,7 +65,7 @@ class DrillTotalsTest {
         assertThat(totals(databaseDrill(7_000) + databaseDrill(7_400)))
                 .contains(
                         "| Recoveries that missed the 2 s target | 1 |",
-                        "ms (max) | 2,400 |",
+                        "ms (max for a single fault) | 2,400 |",
                         "| Transactions rejected after the 2 s target | 6 |",
                         "`stop-pod` 2.");
         assertThat(totals(databaseDrill(-1))).contains("missed the 2 s target | 1 |", "ms (max) | not recovered |");

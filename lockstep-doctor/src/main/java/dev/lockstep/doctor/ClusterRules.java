@@ -62,6 +62,12 @@ final class ClusterRules {
      * of a dead one.
      */
     private static FixText slotFix(ObservedFacts facts) {
+        // The other nodes cannot vote on a failover of a primary that they have forgotten.
+        if (!facts.topology().shards().stream()
+                .allMatch(shard -> shard.slots().isEmpty()
+                        || (shard.primary() != null && shard.primary().reachable()))) {
+            return FixText.of(Message.of("doctor.slots.after-outage"));
+        }
         boolean allReachable = facts.topology().shards().stream()
                 .flatMap(shard -> shard.nodes())
                 .allMatch(Node::reachable);

@@ -119,8 +119,10 @@ final class OutageFixes {
                         && PromotionCommands.announceToSentinels(facts, best.address())
                                 .isEmpty())
                 .findFirst();
-        FixText fix =
-                FixText.of(Message.of("doctor.outage.restart", primary.where())).add(describeCandidate(best));
+        FixText fix = primary.node().cause() == ProblemCause.TIMEOUT
+                ? FixText.of(Message.of("doctor.outage.stalled", primary.where()))
+                : new FixText();
+        fix.add(Message.of("doctor.outage.restart", primary.where())).add(describeCandidate(best));
         return failoverSentinel.isPresent()
                 ? fix.addOptIn(Message.of("doctor.outage.force"), failoverCommand(facts, failoverSentinel.get()))
                 : fix.addOptIn(

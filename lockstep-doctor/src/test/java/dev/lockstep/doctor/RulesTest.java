@@ -347,6 +347,14 @@ class RulesTest {
     }
 
     @Test
+    void no_node_is_forgotten_while_a_primary_is_down() {
+        String map = "a 10.0.0.2:6379@16379 myself,master - 0 0 1 connected 0-16383 [7->-b]";
+        assertThat(Given.cluster().silentPrimary().node(map).cure("open-slots"))
+                .startsWith("Leave the slots")
+                .doesNotContain("FORGET");
+    }
+
+    @Test
     void codes_are_unique_and_there_are_many() {
         List<String> codes = Rule.all().stream().map(Rule::code).toList();
         assertThat(codes).doesNotHaveDuplicates().hasSizeGreaterThanOrEqualTo(25);

@@ -105,7 +105,7 @@ class SentinelForecastTest {
                 .get()
                 .asString()
                 .contains("Start the missing sentinels", "safe only if it uses the AOF");
-        assertThat(fix).contains("has not synced since it started, and has 0 keys");
+        assertThat(fix).contains("has not synced since it started, and has only 0 keys");
     }
 
     @Test

@@ -110,7 +110,7 @@ class ServicesIT {
             Files.writeString(
                     folder.resolve("watch.yaml"), "deployments: " + source.uri() + "\ncopy: " + url + "\nlisten: 0");
             start(installed, "lockstep-watch.service", "watch.log");
-            String watch = address("watch.log", "Dashboard is at");
+            String watch = address("watch.log", "The page is at");
             awaitLive(watch);
 
             first.destroyForcibly().waitFor();

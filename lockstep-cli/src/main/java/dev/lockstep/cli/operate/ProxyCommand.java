@@ -165,7 +165,7 @@ public final class ProxyCommand implements Callable<Integer> {
                 if (http != null) {
                     print.accept("Metrics are at " + http.uri().resolve("/metrics"));
                 }
-                print.accept("Proxy listening on "
+                print.accept("The proxy listens on "
                         + new NodeAddress(
                                 proxy.address().getHostString(), proxy.address().getPort()));
                 try {

@@ -122,7 +122,7 @@ public final class WatchCommand implements Callable<Integer> {
         common.warnIfPasswordIsVisible(output, "REDISCLI_AUTH");
         return StopSignal.run(ExitCode.OK, () -> {
             try (Watch watch = Watch.start(settings)) {
-                output.line("Dashboard is at " + watch.uri());
+                output.line("The page is at " + watch.uri());
                 // Blocks until Ctrl-C interrupts this thread.
                 new CountDownLatch(1).await();
                 return ExitCode.OK;

@@ -222,7 +222,7 @@ class BackupCommandIT {
             awaitMoment(folder);
             limitFiles(backup, "50000");
             source.primary().command("APPEND", "key", "x".repeat(100_000));
-            await().atMost(BOUND).until(() -> backup.err().matches("(?s).*(cannot be written|Cannot write).*"));
+            await().atMost(BOUND).until(() -> backup.err().contains("cannot write to the spool"));
             limitFiles(backup, "unlimited");
 
             awaitMoment(folder);

@@ -57,7 +57,7 @@ class LoadCommandIT {
         "sync --from file:, the path is empty",
         "sync --from file:a --cut-over, --cut-over cannot be used with --from file:PATH",
         "sync --from file:a --copy-name a, --copy-name is not supported",
-        "sync --from redis://127.0.0.1:1 --salvage, --salvage cannot be used with",
+        "sync --from redis://127.0.0.1:1 --salvage, --salvage requires --from file:PATH",
         "verify --from file:a, expected a deployment"
     })
     void wrongUsageIsExplained(String line, String words) {

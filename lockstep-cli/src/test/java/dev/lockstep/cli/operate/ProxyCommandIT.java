@@ -70,7 +70,7 @@ class ProxyCommandIT {
                         "--ipv4-only",
                         "--log")) {
             await().atMost(Duration.ofMinutes(1))
-                    .untilAsserted(() -> assertThat(proxy.err()).contains("INFO  Proxy listening on 127.0.0.1:"));
+                    .untilAsserted(() -> assertThat(proxy.err()).contains("INFO  The proxy listens on 127.0.0.1:"));
         }
     }
 

@@ -109,7 +109,7 @@ class WatchCommandIT {
                     "--history=" + temp.resolve("history"),
                     "--alarm-command=cat >> '" + alarms + "'")) {
                 String first = watch.line();
-                assertThat(first).as(watch.err()).startsWith("Dashboard is at ");
+                assertThat(first).as(watch.err()).startsWith("The page is at ");
                 URI page = URI.create(first.substring(first.lastIndexOf(' ') + 1));
                 await().atMost(BOUND).until(() -> get(page, "metrics").contains("lockstep_replica_lag_seconds{"));
 

@@ -28,7 +28,7 @@ class DiagnosisTest {
     void an_address_that_only_the_sentinel_reaches_may_be_one_of_another_network() {
         assertThat(Diagnosis.unreachablePrimaryAdvice(new NodeAddress("172.17.0.3", 6379), SENTINEL, true)
                         .toString())
-                .contains("retry in a few seconds", "Sentinel 10.77.0.1:26379 reports", "addressTranslation");
+                .contains("retry in a few seconds", "Sentinel 10.77.0.1:26379 still reports", "addressTranslation");
     }
 
     @Test
