@@ -150,13 +150,20 @@ final class AvailabilityRules {
                                         : Message.of("doctor.replica-down.risk"),
                                 inSync
                                         ? FixText.of(Message.of("doctor.replica-down.in-sync.fix"))
-                                        : OutageFixes.forRunningServer(replica).orElseGet(() -> startOrForget(facts)));
+                                        : OutageFixes.forRunningServer(replica)
+                                                .orElseGet(() -> startOrForget(facts, shard)));
                     });
         }
     }
 
-    private static FixText startOrForget(ObservedFacts facts) {
-        return FixText.of(Message.of("doctor.replica-down.fix")).add(SentinelRules.forgetReplicaFix(facts));
+    private static FixText startOrForget(ObservedFacts facts, ShardServers shard) {
+        // After the promotion of an empty replica, the former primary's files are the only copy.
+        boolean primaryIsEmpty = shard.primary() != null && shard.primary().keys() == 0;
+        return FixText.of(Message.join(
+                        Separator.PERIOD,
+                        Message.of("doctor.replica-down.fix"),
+                        primaryIsEmpty ? Message.of("doctor.replica-down.empty-primary") : Message.EMPTY))
+                .add(SentinelRules.forgetReplicaFix(facts));
     }
 
     static Message describeUnreachable(Message server, boolean polled, @Nullable Message problem) {

@@ -21,6 +21,8 @@ record FailoverForecast(Kind kind, Message advice) {
     enum Kind {
         /** The failover will start, or is in progress. */
         EXPECTED,
+        /** The failover will promote a replica that may be empty. */
+        HARMFUL,
         /** The failure detectors still get replies from the primary. */
         UNDETECTED,
         /** The failover cannot happen, or is overdue. */
@@ -89,8 +91,7 @@ record FailoverForecast(Kind kind, Message advice) {
         return switch (finding.code()) {
             case "replica-behind" -> own != Kind.UNDETECTED;
             case "wrong-role" -> own == Kind.EXPECTED;
-            case "sentinel-doubts", "cluster-down" ->
-                kinds.containsValue(Kind.EXPECTED) || kinds.containsValue(Kind.BLOCKED);
+            case "sentinel-doubts", "cluster-down" -> kinds.values().stream().anyMatch(kind -> kind != Kind.UNDETECTED);
             case "sentinel-differs", "disputed-slots" -> kinds.containsValue(Kind.EXPECTED);
             default -> false;
         };

@@ -18,7 +18,13 @@ import java.util.Set;
 final class OutageFixes {
 
     private static final Set<String> FAILOVER_SETTING_CODES = Set.of(
-            "nobody-may-take-over", "sentinel-cannot-vote", "sentinel-settings-differ", "down-after", "node-timeout");
+            "nobody-may-take-over",
+            "sentinel-cannot-vote",
+            "sentinel-settings-differ",
+            "down-after",
+            "node-timeout",
+            "users-differ",
+            "passwords-differ");
 
     private OutageFixes() {}
 
@@ -74,10 +80,13 @@ final class OutageFixes {
                 });
     }
 
-    /** While a primary is down, a change of the settings that govern failover amounts to a promotion, so its commands become opt-in. */
+    /** While a primary is down, or the sentinels flag it so, a change of failover settings or logins can promote a replica. So it is opt-in. */
     static Finding guardFailoverSettings(ObservedFacts facts, Finding finding) {
         if (!FAILOVER_SETTING_CODES.contains(finding.code())
-                || facts.shards().stream().allMatch(ShardServers::hasReachablePrimary)) {
+                || (facts.shards().stream().allMatch(ShardServers::hasReachablePrimary)
+                        && facts.sentinels().stream()
+                                .noneMatch(sentinel -> sentinel.view().reachable()
+                                        && sentinel.view().flags().contains("_down")))) {
             return finding;
         }
         List<Message> lines = finding.text().fix().split(Separator.LINE).toList();

@@ -83,6 +83,7 @@ final class SentinelForecast {
         long lateMillis = agreedMillis.orElse(-detectionMillis);
         if (lateMillis <= FailoverForecast.OVERDUE_MILLIS) {
             return FailoverForecast.withoutCandidate(shard)
+                    .or(() -> withoutSyncedCandidate(shard, detectionMillis))
                     .or(() -> Optional.of(expected(facts, inProgress, detectionMillis)));
         }
         if (agreedMillis.isEmpty() && sentinels.size() < quorum) {
@@ -92,6 +93,22 @@ final class SentinelForecast {
         return FailoverForecast.withoutCandidate(shard)
                 .or(() -> Optional.of(FailoverForecast.overdue(
                         lateMillis, Message.of("doctor.failover.sentinel.retry", retrySeconds))));
+    }
+
+    /** Unlike a cluster, sentinels promote a replica that has not synced since it started. */
+    private static Optional<FailoverForecast> withoutSyncedCandidate(ShardServers shard, long detectionMillis) {
+        List<Server> candidates = shard.replicas().stream()
+                .filter(replica -> replica.node().reachable() && replica.node().promotable())
+                .toList();
+        long keys = candidates.stream().mapToLong(Server::keys).max().orElse(0);
+        return candidates.stream().allMatch(Server::hasNeverSynced)
+                ? Optional.of(new FailoverForecast(
+                        FailoverForecast.Kind.HARMFUL,
+                        Message.of(
+                                "doctor.failover.sentinel.never-synced",
+                                FailoverForecast.secondsUntilPromotion(detectionMillis),
+                                Server.formatKeys(Math.max(0, keys)))))
+                : Optional.empty();
     }
 
     private static FailoverForecast expected(ObservedFacts facts, boolean inProgress, long detectionMillis) {

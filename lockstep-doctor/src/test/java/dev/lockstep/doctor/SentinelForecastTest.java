@@ -90,7 +90,8 @@ class SentinelForecastTest {
                         .cure("nobody-may-take-over")
                         .lines())
                 .contains("# " + command)
-                .anyMatch(line -> line.startsWith("Set replica-priority to 100. Not while a primary is down"))
+                .anyMatch(line ->
+                        line.startsWith("Set replica-priority to 100. Not while the primary is considered down"))
                 .noneMatch(ShellText::isCommand);
     }
 
@@ -121,6 +122,33 @@ class SentinelForecastTest {
                     .singleElement()
                     .returns(seconds.equals("3"), Finding::awaitsFailover);
         }
+    }
+
+    @Test
+    void noPastedSettingReplacesAPrimaryThatOnlyTheSentinelsHaveLost() {
+        Given given = Given.group().primary(info(), settings()).replica(info(), settings("replica-priority", "0"));
+
+        assertThat(sentinels(given, "", "s_down,o_down,master")
+                        .cure("nobody-may-take-over")
+                        .lines())
+                .anyMatch(ShellText::isDecision)
+                .noneMatch(ShellText::isCommand);
+    }
+
+    @Test
+    void thePromotionOfAnEmptyReplicaIsNotSimplyAwaited() {
+        Given before = Given.group()
+                .silentPrimary()
+                .replica(info("master_link_status", "down", "master_link_down_since_seconds", "-1"), settings());
+        Given after = Given.group().primary(info(), settings()).silentReplica("connection refused");
+
+        assertThat(sentinels(before, "", "master,disconnected").cure("no-primary"))
+                .doesNotContain("Wait", "redis-cli")
+                .contains("Copy the primary's data files");
+        assertThat(after.cure("replica-down").lines().findFirst())
+                .get()
+                .asString()
+                .contains("copy the replica's data files first");
     }
 
     @Test
