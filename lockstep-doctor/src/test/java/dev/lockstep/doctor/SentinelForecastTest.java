@@ -140,7 +140,7 @@ class SentinelForecastTest {
         Given before = Given.group()
                 .silentPrimary()
                 .replica(info("master_link_status", "down", "master_link_down_since_seconds", "-1"), settings());
-        Given after = Given.group().primary(info(), settings()).silentReplica("connection refused");
+        Given after = Given.group().primary(info("slave0", ""), settings()).silentReplica("connection refused");
 
         assertThat(sentinels(before, "", "master,disconnected").cure("no-primary"))
                 .doesNotContain("Wait", "redis-cli")

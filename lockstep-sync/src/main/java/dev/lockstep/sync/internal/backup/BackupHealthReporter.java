@@ -42,7 +42,7 @@ final class BackupHealthReporter {
             events.accept(
                     hasBeenHealthy
                             ? "The backup is sound: restore points are being recorded again, as of " + latestRestorable
-                            : "The backup is sound: it can be restored, and gains restore points while this command runs");
+                            : "The backup is sound: its first restore point has been written");
             hasBeenHealthy = true;
         } else if (!isHealthy && stalledAt != null && !stalledAt.equals(latestRestorable)) {
             warnings.accept("The backup lags behind the source by more than " + MomentLimits.MAX_WRITE_DELAY.toSeconds()
