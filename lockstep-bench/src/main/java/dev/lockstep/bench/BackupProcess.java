@@ -40,7 +40,10 @@ final class BackupProcess implements AutoCloseable {
                 .isEmpty()) {
             if (!process.isAlive() || Instant.now().isAfter(now.plus(TIMEOUT))) {
                 throw new IllegalStateException(
-                        "The backup process exited or timed out before it created a new restore point");
+                        process.isAlive()
+                                ? "Timed out waiting for the backup process to create a restore point"
+                                : "The backup process exited with code " + process.exitValue()
+                                        + " before it created a restore point");
             }
             Thread.sleep(100);
         }

@@ -124,6 +124,6 @@ final class CallingThread implements Runnable {
     }
 
     private static IllegalStateException unexpectedReply(String command, @Nullable String reply) {
-        return new IllegalStateException(command + " returned '" + reply + "', which was never written");
+        return new IllegalStateException("Unexpected reply to " + command + ": " + reply);
     }
 }

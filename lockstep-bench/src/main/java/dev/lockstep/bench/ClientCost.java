@@ -24,7 +24,7 @@ public final class ClientCost {
     private static final List<Options.Spec> OPTIONS = List.of(
             new Options.Spec("--reads", "reads per round, at 100 per second", 1_000, 1),
             new Options.Spec("--rounds", "rounds per client, interleaved", 5, 1),
-            new Options.Spec("--idle", "idle seconds before the measurement", 240, 0),
+            new Options.Spec("--idle", "seconds to wait before measuring idle CPU time", 240, 0),
             new Options.Spec("--count", "seconds over which CPU time is measured", 60, 1));
 
     private static final long READ_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);

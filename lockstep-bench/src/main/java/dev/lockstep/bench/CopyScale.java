@@ -31,7 +31,7 @@ public final class CopyScale {
                     0),
             new Options.Spec("--rounds", "measured rounds", 3, 1),
             new Options.Spec("--warmups", "warm-up rounds, not measured", 0, 0),
-            new Options.Spec("--percent", "scales the numbers of shards, writes and keys, in percent", 100, 1),
+            new Options.Spec("--percent", "percentage of the default shard, write and key counts to use", 100, 1),
             new Options.Spec("--heap", "heap size of the sync process, in MB", 256, 32));
 
     private static final int KEYS = 100_000;
@@ -232,7 +232,7 @@ public final class CopyScale {
                 });
             }
             results.add(new ResultTable(
-                    format("%,d SETs/s; the JVM assumes 8 processors", RATE),
+                    format("%,d SETs/s; JVM processor count set to 8", RATE),
                     List.of(
                             new Column("busiest thread, % of sync CPU", 0, false),
                             new Column("busiest shard thread, %", 0, false),

@@ -29,10 +29,10 @@ import java.util.concurrent.CompletableFuture;
 public final class CutOverDowntime {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "runs of lockstep cut-over per data set size", 3, 1),
+            new Options.Spec("--rounds", "times to run 'lockstep cut-over' for each data set size", 3, 1),
             new Options.Spec(
                     "--restarts",
-                    "cut-overs done by restarting sync with --writes-stopped, on the smallest data set",
+                    "times to cut over by restarting 'lockstep sync' with --writes-stopped (smallest data set only)",
                     1,
                     0),
             new Options.Spec("--keys", "smallest key count", 300_000, 1),
@@ -155,7 +155,8 @@ public final class CutOverDowntime {
 
     private static void awaitCaughtUp(Sync sync) throws InterruptedException {
         if (!sync.awaitInStep(CATCH_UP_TIMEOUT)) {
-            throw new IllegalStateException("Sync did not reach the live phase: " + sync.progress());
+            throw new IllegalStateException(
+                    "Timed out waiting for the target to catch up with the source. Progress: " + sync.progress());
         }
     }
 
@@ -164,7 +165,10 @@ public final class CutOverDowntime {
         double seconds = (System.nanoTime() - application.lastWriteAtNanos) / 1e9;
         Object lastWrite = source.primary().command("GET", MixedWrites.MARKER_KEY);
         if (!result.done() || !Objects.equals(lastWrite, target.primary().command("GET", MixedWrites.MARKER_KEY))) {
-            throw new IllegalStateException("The target does not match the source after the cut-over: " + result);
+            throw new IllegalStateException(
+                    result.done()
+                            ? "The cut-over completed, but the target is missing the last write to the source"
+                            : "The cut-over was aborted, so its downtime cannot be measured");
         }
         return seconds;
     }

@@ -27,7 +27,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 public final class CutOverPause {
 
     private static final List<Options.Spec> OPTIONS = List.of(
-            new Options.Spec("--rounds", "cut-overs without --compare-paused per data set size", 15, 1),
+            new Options.Spec("--rounds", "cut-overs to measure per data set size, without --compare-paused", 15, 1),
             new Options.Spec("--every", "also run a cut-over with --compare-paused every N rounds", 5, 1),
             new Options.Spec("--keys", "smallest key count", 6_000, 1),
             new Options.Spec(
@@ -121,7 +121,8 @@ public final class CutOverPause {
             // the pause.
             CutOver result = sync.cutOver(Duration.ofSeconds(10), incremental ? live : () -> live.holds(), line -> {});
             if (!result.done()) {
-                throw new IllegalStateException("The cut-over was aborted: " + results);
+                throw new IllegalStateException("The cut-over was aborted, so its write pause cannot be measured"
+                        + (results.isEmpty() ? "" : ". Results of comparing source and target: " + results));
             }
             return result.paused().toNanos() / 1e6;
         } finally {

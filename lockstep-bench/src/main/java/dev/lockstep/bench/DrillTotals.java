@@ -85,7 +85,7 @@ public final class DrillTotals {
         row("Refreshes", caches, "refreshes");
         row("Commits", caches, "commits");
         row(
-                "Hit rate outside faults, % (median)",
+                "Hit rate with no fault active, % (median)",
                 caches.values().stream().map(DrillTotals::hitRate).toList());
         appendRecoveryTimes(caches);
     }
@@ -122,7 +122,7 @@ public final class DrillTotals {
                 lockstepCaches.keySet().stream()
                         .map(cache -> maxRecoveryDelay(faults, cache))
                         .toList());
-        row("Transactions rejected after the 2 s target", lockstepCaches, "transactionsRefused");
+        row("Transactions rejected after the 2 s recovery target", lockstepCaches, "transactionsRefused");
     }
 
     /** How long the cache's writers took to recover from the fault; {@code Long.MAX_VALUE} if the drill ended first. */

@@ -15,7 +15,7 @@ public final class DurableWrites {
 
     private static final int REPLICAS = 2;
     private static final List<Options.Spec> OPTIONS = Options.roundSpecs(
-            7, 1_000, 2, new Options.Spec("--writers", "number of writers; 0 for 1, 16, 64 and 256", 0, 0));
+            7, 1_000, 2, new Options.Spec("--writers", "number of writers; 0 tests 1, 16, 64 and 256 in turn", 0, 0));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("writes/s", 0, true),

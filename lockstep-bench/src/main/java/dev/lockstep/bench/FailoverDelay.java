@@ -127,7 +127,7 @@ public final class FailoverDelay {
         outagesMillis.add((successAtNanos.get() - killedAtNanos) / 1_000_000);
         System.err.printf(
                 Locale.ROOT,
-                "failover %2d: writable after %5d ms, first waiting call succeeds %6.1f ms later%n",
+                "failover %2d: new primary writable after %5d ms; first waiting call succeeded %6.1f ms later%n",
                 number,
                 (writableAtNanos.get() - killedAtNanos) / 1_000_000,
                 (successAtNanos.get() - writableAtNanos.get()) / 1e6);
@@ -159,7 +159,8 @@ public final class FailoverDelay {
         long deadlineNanos = System.nanoTime() + Duration.ofSeconds(30).toNanos();
         while (!replicasAreInSync()) {
             if (System.nanoTime() - deadlineNanos > 0) {
-                throw new IllegalStateException("The replicas did not recover: " + cache.topology());
+                throw new IllegalStateException(
+                        "Timed out after 30 s waiting for the replicas to be in sync. Topology: " + cache.topology());
             }
             LockSupport.parkNanos(20_000_000);
         }

@@ -19,7 +19,7 @@ public final class FullCopy {
             new Options.Spec("--warmups", "warm-up rounds, not measured", 0, 0),
             new Options.Spec("--strings", "number of strings", 1_500_000, 1),
             new Options.Spec("--others", "total number of hashes, lists, sets and sorted sets", 500_000, 1),
-            new Options.Spec("--data", "run only this data set, starting at 1; 0 for all", 0, 0),
+            new Options.Spec("--data", "run only the Nth data set; 0 runs all", 0, 0),
             new Options.Spec("--ways", "run only the first N copy methods", 4, 1),
             new Options.Spec("--heap", "heap size of each copy process, in MB", 256, 32));
 

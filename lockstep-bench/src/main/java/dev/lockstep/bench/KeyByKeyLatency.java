@@ -112,7 +112,8 @@ public final class KeyByKeyLatency {
 
     private static void awaitCaughtUp(Sync sync) throws InterruptedException {
         if (!sync.awaitInStep(TIMEOUT)) {
-            throw new IllegalStateException("The target is not in sync: " + sync.progress());
+            throw new IllegalStateException(
+                    "Timed out waiting for the target to catch up with the source. Progress: " + sync.progress());
         }
     }
 

@@ -40,7 +40,7 @@ public final class LargeUpdate {
             ReadThrough<Integer, String> cache = PriceTable.cache(database);
             out.println(
                     "| " + table.version()
-                            + ", rows | Update, s | Staleness of last row, s | Unrelated key out of cache, s | Cache cleared by | Peak live heap, MB |");
+                            + ", rows | Update, s | Last row stale for, s | Unchanged row uncached for, s | Cache cleared by | Peak live heap, MB |");
             out.println("|---|---|---|---|---|---|");
             for (int count : new int[] {rows / 10, rows}) {
                 // Waits until the cache has confirmed that it is current with the log ("proven"), and holds the last

@@ -23,7 +23,7 @@ import java.util.concurrent.locks.LockSupport;
 public final class Latency {
     private static final int THREADS = 16;
     private static final List<Options.Spec> OPTIONS = Options.roundSpecs(
-            10, 1_000, 1, new Options.Spec("--rate", "calls per second; 0 for 1,000 and 10,000", 0, 0));
+            10, 1_000, 1, new Options.Spec("--rate", "calls per second; 0 tests 1,000 and then 10,000", 0, 0));
 
     private final ExecutorService pool = Executors.newFixedThreadPool(THREADS);
     private final Options options;

@@ -38,7 +38,8 @@ record ProcessUsage(long startMillis, long elapsedMillis, long cpuMillis, long p
     static ProcessUsage parse(String output) {
         Matcher line = LINE.matcher(output);
         if (!line.find()) {
-            throw new IllegalStateException("A process did not report its resource usage: " + output);
+            throw new IllegalStateException("A child process exited without reporting its CPU and memory usage"
+                    + (output.isBlank() ? "" : ". Its output was: " + output));
         }
         return new ProcessUsage(
                 Long.parseLong(line.group(1)),

@@ -23,7 +23,7 @@ public final class PromotionTime {
     private static final List<Options.Spec> OPTIONS = List.of(
             new Options.Spec("--rounds", "promotions per data set size", 5, 1),
             new Options.Spec("--keys", "number of keys in the large data set; the small one has 1,000", 1_000_000, 1),
-            new Options.Spec("--shards", "number of target shards; 0 for Sentinel", 3, 0));
+            new Options.Spec("--shards", "shards in the target cluster; 0 uses Sentinel instead", 3, 0));
 
     private static final int FEW_KEYS = 1_000;
     private static final String FILL_SCRIPT =
@@ -81,7 +81,8 @@ public final class PromotionTime {
             try (Sync sync = Sync.from(from).to(to).spool(spool).start()) {
                 sync.acceptOrders(Verify.between(from, to), CutOverListener.NONE);
                 if (!sync.awaitInStep(Duration.ofMinutes(10))) {
-                    throw new IllegalStateException("Sync did not reach the live phase: " + sync.progress());
+                    throw new IllegalStateException(
+                        "Timed out waiting for the target to catch up with the source. Progress: " + sync.progress());
                 }
                 primary.kill();
                 if (isRunning) {

@@ -23,7 +23,7 @@ public final class ServerLoad {
 
     private static final List<Options.Spec> OPTIONS = List.of(
             new Options.Spec(
-                    "--clients", "number of clients; runs with 0 and 1 clients are added as baselines", 100, 2),
+                    "--clients", "number of clients; no client and one client are also measured as baselines", 100, 2),
             new Options.Spec("--millis", "duration of the measurement, in milliseconds", 5_000, 1),
             new Options.Spec("--shards", "number of cluster shards; 0 for Sentinel", 0, 0));
 

@@ -34,9 +34,9 @@ public final class SpringOperations {
             11,
             150,
             10,
-            new Options.Spec("--jit", "maximum warm-up per row while the JIT compiler is busy, in seconds", 180, 0),
-            new Options.Spec("--table", "measure only this table, starting at 1; 0 for all", 0, 0),
-            new Options.Spec("--row", "measure only this row of each table, starting at 1; 0 for all", 0, 0),
+            new Options.Spec("--jit", "maximum seconds per benchmark to wait for JIT compilation to end", 180, 0),
+            new Options.Spec("--table", "run only the Nth table of benchmarks; 0 runs all", 0, 0),
+            new Options.Spec("--row", "run only the Nth benchmark of each table; 0 runs all", 0, 0),
             new Options.Spec("--shards", "number of cluster shards for the web request benchmarks", 30, 3));
 
     /** The JVM reports a compilation only when it ends, so the window must be longer than the longest one. */

@@ -111,13 +111,13 @@ public final class SwitchoverGap {
         gapsMillis.add(gapMillis);
         System.err.printf(
                 Locale.ROOT,
-                "switchover %2d: %s -> %s, no write accepted for %4d ms, none acknowledged for %4d ms %s%n",
+                "switchover %2d: %s -> %s, servers paused writes for %4d ms, clients saw a gap of %4d ms %s%n",
                 number,
                 done.from(),
                 done.to(),
                 done.writeGap().toMillis(),
                 gapMillis,
-                done.remarks().isEmpty() ? "" : done.remarks());
+                String.join("; ", done.remarks()));
     }
 
     /** A replica of the key's shard. Waits until the former primary has become one. */

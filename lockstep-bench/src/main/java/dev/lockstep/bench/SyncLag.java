@@ -38,7 +38,6 @@ public final class SyncLag {
 
     private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(2);
 
-    private final LocalDeployment source;
     private final MixedWrites writes;
     private final MarkerTimes markers = new MarkerTimes();
     private final List<Follower> followers = new ArrayList<>();
@@ -52,7 +51,6 @@ public final class SyncLag {
     private record Follower(String name, LagMonitor monitor, long serverPid, long copierPid) {}
 
     private SyncLag(LocalDeployment source) throws IOException {
-        this.source = source;
         this.writes = new MixedWrites(source.primary().port(), 20_000);
     }
 
@@ -139,7 +137,7 @@ public final class SyncLag {
             }
             if (System.nanoTime() - writesEndedAtNanos > TIMEOUT_NANOS) {
                 throw new IllegalStateException(
-                        "Timed out waiting for the target to receive the last writes from " + source);
+                        "Timed out waiting for the sync target and the replica to catch up with the source");
             }
         }
         double seconds = (System.nanoTime() - startNanos) / 1e9;

@@ -113,8 +113,9 @@ final class SyncProcess implements AutoCloseable {
 
     private IllegalStateException failure() throws IOException {
         List<String> lines = Files.readAllLines(log);
-        return new IllegalStateException("Sync did not reach the expected state; last output: "
-                + lines.subList(Math.max(0, lines.size() - 5), lines.size()));
+        return new IllegalStateException("'lockstep sync' " + (process.isAlive() ? "timed out" : "exited")
+                + " during the benchmark. Its last output was:\n"
+                + String.join("\n", lines.subList(Math.max(0, lines.size() - 5), lines.size())));
     }
 
     /** Waits until the process exits, and returns its cost. The elapsed time includes the JVM's startup and shutdown. */

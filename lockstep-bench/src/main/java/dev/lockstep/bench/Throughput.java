@@ -20,7 +20,7 @@ public final class Throughput {
             9,
             1_000,
             3,
-            new Options.Spec("--shape", "run only this workload, starting at 1; 0 for all", 0, 0),
+            new Options.Spec("--shape", "run only the Nth workload; 0 runs all", 0, 0),
             new Options.Spec("--distance", "round-trip time to the servers, in milliseconds", 0, 0),
             new Options.Spec("--shards", "number of cluster shards; 0 for no cluster", 0, 0),
             new Options.Spec(

@@ -66,9 +66,10 @@ class DrillTotalsTest {
                 .contains(
                         "| Recoveries that missed the 2 s target | 1 |",
                         "ms (max for a single fault) | 2,400 |",
-                        "| Transactions rejected after the 2 s target | 6 |",
+                        "| Transactions rejected after the 2 s recovery target | 6 |",
                         "`stop-pod` 2.");
-        assertThat(totals(databaseDrill(-1))).contains("missed the 2 s target | 1 |", "ms (max) | not recovered |");
+        assertThat(totals(databaseDrill(-1)))
+                .contains("missed the 2 s target | 1 |", "ms (max for a single fault) | not recovered |");
     }
 
     @Test
