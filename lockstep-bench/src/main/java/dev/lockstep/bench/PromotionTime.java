@@ -82,7 +82,8 @@ public final class PromotionTime {
                 sync.acceptOrders(Verify.between(from, to), CutOverListener.NONE);
                 if (!sync.awaitInStep(Duration.ofMinutes(10))) {
                     throw new IllegalStateException(
-                        "Timed out waiting for the target to catch up with the source. Progress: " + sync.progress());
+                            "Timed out waiting for the target to catch up with the source. Progress: "
+                                    + sync.progress());
                 }
                 primary.kill();
                 if (isRunning) {

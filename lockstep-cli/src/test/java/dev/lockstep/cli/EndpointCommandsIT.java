@@ -137,7 +137,8 @@ class EndpointCommandsIT {
 
             assertThat(List.of(status, doctor)).allSatisfy(run -> {
                 assertThat(run.code()).isZero();
-                assertThat(run.out()).contains("the user may not run CLIENT ID", "Your application's user may have");
+                assertThat(run.out())
+                        .contains("the user is not allowed to run CLIENT ID", "connects as a different user");
             });
             assertThat(doctor.out()).contains("REPLICAOF").doesNotContain("provider", "Not checked");
         }

@@ -182,8 +182,8 @@ final class ClientRuntime {
         return primary == null
                 ? null
                 : "primary " + primary
-                        + " may have been replaced: neither a majority of the sentinels nor all of its replicas have"
-                        + " confirmed it within down-after-milliseconds";
+                        + " may have been replaced by a failover. Neither a majority of the sentinels nor all of its"
+                        + " replicas have confirmed within down-after-milliseconds that it is still the primary";
     }
 
     private synchronized void logIsolation() {

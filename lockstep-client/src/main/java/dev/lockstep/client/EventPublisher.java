@@ -127,8 +127,9 @@ final class EventPublisher implements Events {
         counters.writesEvictedFromJournal.add(writes);
         if (first) {
             log.warn(
-                    "Shard {}: the journal of unreplicated writes is full, so the oldest entries are dropped. If"
-                            + " those writes are lost, Lockstep can count them but cannot list their keys. {}",
+                    "Shard {}: the journal of unreplicated writes is full, so Lockstep stops tracking the oldest"
+                            + " ones. If a failover loses those writes, Lockstep reports how many were lost, but not"
+                            + " their keys. {}",
                     shard,
                     reason.get());
         }

@@ -90,8 +90,8 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
     private String describeUnlisted() {
         return "Shard " + shard + " may have lost "
                 + (confirmedToo ? "earlier writes" : "up to " + count(forgotten, "earlier write"))
-                + "; the affected keys are unknown. A restarted server keeps only the data that it had saved to disk"
-                + (confirmedToo ? ", and a promoted replica may lack the keys of recently migrated slots" : "");
+                + "; the affected keys are unknown. This can happen when a server restarts with older data"
+                + (confirmedToo ? ", or when a replica is promoted soon after a slot migration" : "");
     }
 
     /** The words before "lost", such as "2 writes were" or "1 write may have been". */

@@ -26,9 +26,9 @@ public final class PartlyFailedException extends RedisException {
     }
 
     private static String formatMessage(String command, int parts, List<Failure> failures) {
-        return command + " was split by slot or shard, and " + failures.size() + " of " + parts
+        return command + " was split across cluster slots or shards, and " + failures.size() + " of " + parts
                 + (parts == 1 ? " part" : " parts") + " failed"
-                + (failures.size() < parts ? "; the remaining parts were executed" : "") + ". Failures: "
+                + (failures.size() < parts ? ". The remaining parts were executed" : "") + ". Failed for "
                 + failures.stream()
                         .limit(3)
                         .map(failure -> failure.about() + ": " + failure.why().getMessage())

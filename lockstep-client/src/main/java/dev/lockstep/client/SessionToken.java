@@ -32,7 +32,7 @@ public final class SessionToken {
     public static SessionToken parse(String text) {
         String[] parts = text.strip().split("~", -1);
         if (!parts[0].equals(VERSION) || parts.length % 3 != 1) {
-            throw malformed("starts with 1~ and has three parts per shard");
+            throw malformed("starts with 1~ and lists shard~replicationId~offset for each shard");
         }
         Map<String, Position> positionsByShard = new LinkedHashMap<>();
         for (int i = 1; i < parts.length; i += 3) {

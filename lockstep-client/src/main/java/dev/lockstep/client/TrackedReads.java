@@ -132,8 +132,8 @@ public final class TrackedReads<K, V> implements AutoCloseable {
             Duration maxAge) {
         if (!view.policy().readsReplicas()) {
             throw new IllegalArgumentException(
-                    "A near cache cannot guarantee Consistency.primary(): the invalidation may arrive after the"
-                            + " reply to a write. Create it on Lockstep.session(), Lockstep.replica() or"
+                    "A near cache cannot guarantee Consistency.primary(): it may briefly return the old value"
+                            + " after a write. Create the cache on Lockstep.session(), Lockstep.replica() or"
                             + " View.reading(Consistency.boundedStaleness(…))");
         }
         TrackedReads<K, V> reads = new TrackedReads<>(view, commandFactory, entries, lease, maxAge);

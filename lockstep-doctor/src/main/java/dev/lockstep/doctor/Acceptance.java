@@ -33,8 +33,8 @@ public record Acceptance(
     public void requireAmong(List<String> names) {
         // the name is not echoed: by mistake it may be a URI with a password
         if (name != null && !names.contains(name)) {
-            throw new IllegalArgumentException(
-                    "Unknown NAME in --accept NAME=" + code + ". Expected one of: " + String.join(", ", names));
+            throw new IllegalArgumentException("Invalid value for --accept: unknown name before '=" + code
+                    + "'. Expected one of: " + String.join(", ", names));
         }
     }
 

@@ -17,7 +17,7 @@ public enum Anomaly {
             "A failover rolled back data that a session had seen, and the client did not report it."),
     OLDER_VALUE_RETURNED(
             "stale read from the primary",
-            "The primary returned a value older than a confirmed write, and no failover explains it."),
+            "The primary returned a value older than a confirmed write, and no failover had rolled that write back."),
     CONFIRMED_WRITE_LOST(
             "confirmed write lost",
             "A write was lost that should have survived: either all replicas had confirmed it, or one"

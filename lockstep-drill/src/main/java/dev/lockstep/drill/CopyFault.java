@@ -34,7 +34,7 @@ public enum CopyFault {
     KILL_MEMBER("one sync process: killed with SIGKILL, restarted with its spool directory intact"),
     REPLACE_MEMBER("one sync process: killed with SIGKILL, restarted with an empty spool directory"),
     FREEZE_MEMBER("one sync process: paused, then resumed"),
-    SUPERSEDE_MEMBER("one sync process: paused until it was replaced, then resumed"),
+    SUPERSEDE_MEMBER("one sync process: paused, then resumed after a new process replaced it"),
     /** Needs Valkey 9 or Redis 8.4, as do the next three. */
     ATOMIC_SOURCE_MOVE("source: atomic slot migration"),
     CANCELLED_SOURCE_MOVE("source: atomic slot migration cancelled after the snapshot"),

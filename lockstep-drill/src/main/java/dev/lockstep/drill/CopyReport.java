@@ -66,7 +66,7 @@ public final class CopyReport {
                 + Formats.number(result.settings().keys())
                 + " initial keys · "
                 + (result.settings().members() > 1 ? result.faultCounts() + " · each sync process" : "sync")
-                + " runs in its own JVM, with a latency of "
+                + " runs in its own JVM, with a simulated network latency of "
                 + CopyResult.describe(result.distances());
     }
 

@@ -59,7 +59,7 @@ public final class DatabaseReport {
                 cache -> Formats.millis(cache.figures().part().longest()));
 
         page.setTimeline(TimelinePicture.render(result), result.faults());
-        page.addLegendEntry("var(--bad)", "below the axis: failed calls; above: cache inconsistent with the database");
+        page.addLegendEntry("var(--bad)", "cache inconsistencies (above the axis) and failed calls (below the axis)");
 
         page.setResults(table.html(), VERDICT_EXPLANATION);
         if (!result.outages().isEmpty()) {

@@ -109,7 +109,7 @@ public record DatabaseResult(
         return switch (verdict.kind()) {
             case VALID -> "Lockstep's caches met their consistency guarantees: " + summary + "." + describeRecovery();
             case INVALID ->
-                "Lockstep's caches violated their consistency guarantees in " + summary + ": "
+                "Lockstep's caches violated their consistency guarantees in a drill with " + summary + ". Violations: "
                         + String.join("; ", verdict.reasons()) + ".";
             case UNKNOWN -> "The drill is inconclusive: " + verdict.reasons().get(0) + ".";
         };
@@ -188,8 +188,8 @@ public record DatabaseResult(
                 "The longest extra time that writers needed to recover from a database fault, compared"
                         + " with writers that use no cache. Expect less than 2 s on an idle machine. Does not affect"
                         + " the verdict. Writers have recovered once each has completed two transactions and no"
-                        + " longer stalls. A fault that overlapped another is ignored, unless writers also missed"
-                        + " the 2 s recovery target.",
+                        + " longer stalls. Overlapping faults are included only if writers exceeded the 2 s"
+                        + " recovery target.",
                 this::formatMaxRecoveryDelay);
         table.addCount(
                 "  transactions still failing after 2 s",

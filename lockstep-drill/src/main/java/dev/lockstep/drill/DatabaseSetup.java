@@ -66,15 +66,16 @@ public record DatabaseSetup(
                 "--database-driver requires --database-bin; the default database, PostgreSQL, needs no extra driver");
         DrillSettings.require(
                 !faults.contains(DatabaseFault.STALE_ADDRESS) || faults.contains(DatabaseFault.SWITCHOVER),
-                "The fault stale-address requires a switchover; add switchover to --database-faults");
+                "Fault 'stale-address' requires a switchover; add switchover to --database-faults");
         DrillSettings.require(
                 follow
                         || !(faults.contains(DatabaseFault.KILL_FOLLOWER)
                                 || faults.contains(DatabaseFault.CUT_FOLLOWERS)),
-                "The faults kill-follower and cut-followers require --follow");
+                "Faults 'kill-follower' and 'cut-followers' require --follow");
         DrillSettings.require(
                 pgpoolBin == null || !(follow || faults.contains(DatabaseFault.WAITING_REPLICA)),
-                "--follow and the fault waiting-replica require a direct database connection; remove --pgpool-bin");
+                "--pgpool-bin cannot be combined with --follow or with fault 'waiting-replica'."
+                        + " Both need a direct database connection");
         DrillSettings.require(
                 olderRelease == null || !follow,
                 "--older-release cannot be combined with --follow; remove one of them");

@@ -136,7 +136,8 @@ public record DrillSettings(
                         : "--endpoint is not supported with --topology " + topology.id());
         require(
                 !isDemo || (isStory && topology == Topology.SENTINEL),
-                "The demo requires its fixed schedule and the sentinel topology; use DrillSettings.demo()");
+                "The demo drill supports only the sentinel topology with a fixed fault schedule."
+                        + " Create its settings with DrillSettings.demo()");
         faults = EnumSet.copyOf(faults);
     }
 

@@ -41,8 +41,8 @@ public enum FaultKind {
     MOVE_SLOTS("migrated to another shard under load"),
     SWALLOW_APP_PRIMARY("application traffic blackholed, connections left open"),
     LOSE_WRITES("killed 300 ms after replication was interrupted, restarted after failover"),
-    GUARDED_EMPTY_PRIMARY("killed and restarted with no data, using guard.sh"),
-    UNGUARDED_EMPTY_PRIMARY("killed and restarted with no data, without guard.sh"),
+    GUARDED_EMPTY_PRIMARY("killed and restarted with no data, protected by the guard.sh startup script"),
+    UNGUARDED_EMPTY_PRIMARY("killed and restarted with no data, without the guard.sh startup script"),
     PAUSE_APP("paused (simulated GC pause), then resumed"),
     /** Needs Valkey 9 or Redis 8.4, as does the next. */
     ATOMIC_MOVE("migrated atomically to another shard"),

@@ -48,7 +48,7 @@ public final class Report {
                 client -> Formats.millis(client.figures().reads().stall()));
 
         page.setTimeline(TimelinePicture.render(result), result.faults());
-        page.addLegendEntry("var(--bad)", "below the axis: failed calls; above: guarantee violations");
+        page.addLegendEntry("var(--bad)", "guarantee violations (above the axis) and failed calls (below the axis)");
         page.addLegendEntry("var(--catching)", "below the axis: " + Formats.UNCONFIRMED_LABEL);
 
         page.setResults(table.html(), VERDICT_EXPLANATION);

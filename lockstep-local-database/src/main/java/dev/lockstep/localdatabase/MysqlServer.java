@@ -39,7 +39,7 @@ final class MysqlServer extends LocalDatabase {
 
     static MysqlServer forBinary(Path program, List<String> options) {
         if (!Files.isExecutable(program) || !Files.isDirectory(program.resolveSibling("root"))) {
-            throw new IllegalArgumentException(program + " is not a server unpacked by .ci/servers."
+            throw new IllegalArgumentException(program + " is not a MySQL or MariaDB binary installed by .ci/servers."
                     + " Run `.ci/servers DIR mariadb-10.11`, and pass the path that it prints.");
         }
         boolean mariaDb = program.toFile().getName().startsWith("mariadb");
@@ -238,7 +238,8 @@ final class MysqlServer extends LocalDatabase {
                 toDialect("select master_pos_wait('%s', %s, 60) >= 0").formatted(position.get(0), position.get(1));
         if (!run(waitSql).get(0).get(0).equals("1")) {
             throw workspace.failure(
-                    "Replication stopped, or the replica did not reach binlog position " + position + " within 60 s",
+                    "Replication stopped, or the replica did not reach binlog position " + position.get(1) + " of "
+                            + position.get(0) + " within 60 s",
                     null);
         }
     }

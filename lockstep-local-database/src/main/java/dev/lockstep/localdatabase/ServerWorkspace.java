@@ -78,7 +78,8 @@ final class ServerWorkspace implements AutoCloseable {
             portReservation.setReuseAddress(true);
         } catch (IOException e) {
             throw new UncheckedIOException(
-                    "Cannot create the directory, port or cleanup process of a local database (requires Linux)", e);
+                    "Cannot set up a local database. It requires Linux, a writable temporary directory and a free port",
+                    e);
         }
     }
 
@@ -126,11 +127,11 @@ final class ServerWorkspace implements AutoCloseable {
         try (OutputStream pipe = process.getOutputStream()) {
             input.transferTo(pipe);
         } catch (IOException e) {
-            throw failure("Cannot write to the standard input of " + command, e);
+            throw failure("Cannot write to the standard input of " + describe(command), e);
         }
-        await(command + " to exit", () -> !process.isAlive());
+        await(describe(command) + " to exit", () -> !process.isAlive());
         if (process.exitValue() != 0) {
-            throw failure(command + " exited with code " + process.exitValue(), null);
+            throw failure(describe(command) + " exited with code " + process.exitValue(), null);
         }
     }
 
@@ -146,7 +147,7 @@ final class ServerWorkspace implements AutoCloseable {
         Process server = start(command);
         await("a response from " + url, () -> {
             if (!server.isAlive()) {
-                throw failure(command + " exited with code " + server.exitValue() + " during startup", null);
+                throw failure(describe(command) + " exited with code " + server.exitValue() + " during startup", null);
             }
             return !Sql.rows(url, "select 1").isEmpty();
         });
@@ -175,6 +176,10 @@ final class ServerWorkspace implements AutoCloseable {
             }
         }
         throw failure("Timed out after " + TIMEOUT.toSeconds() + " s waiting for " + description, lastFailure);
+    }
+
+    private static String describe(List<String> command) {
+        return "'" + String.join(" ", command) + "'";
     }
 
     IllegalStateException failure(String description, @Nullable Exception cause) {

@@ -109,10 +109,15 @@ public final class LocalEndpoint implements AutoCloseable {
                     "An endpoint needs at least one server, such as primary() of a deployment");
         }
         if (rules.parsesCommands() && chosen.stream().anyMatch(LocalEndpoint::hasTls)) {
-            throw new IllegalArgumentException("This endpoint parses commands, so it cannot forward TLS to " + chosen
+            throw new IllegalArgumentException("This endpoint must read the commands that it forwards, so it cannot"
+                    + " forward TLS to " + describe(chosen)
                     + ". Start the servers without TLS, or use LocalEndpoint.to(…), which forwards traffic unchanged.");
         }
         return List.copyOf(chosen);
+    }
+
+    private static String describe(List<LocalServer> list) {
+        return String.join(", ", list.stream().map(LocalServer::toString).toList());
     }
 
     private static boolean hasTls(LocalServer server) {
@@ -208,7 +213,8 @@ public final class LocalEndpoint implements AutoCloseable {
         });
         if (!replaced) {
             throw new LocalRedisException("Timed out after " + deadline + " waiting for a new primary to replace "
-                    + servers + ". Without Sentinels, promote one with command(\"REPLICAOF\", \"NO\", \"ONE\").");
+                    + describe(servers) + ". If the deployment has no Sentinels, promote a replica yourself with"
+                    + " command(\"REPLICAOF\", \"NO\", \"ONE\").");
         }
         moveTo(newPrimary);
         return newPrimary.get(0);

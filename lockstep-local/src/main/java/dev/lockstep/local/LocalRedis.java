@@ -318,7 +318,8 @@ public final class LocalRedis {
         }
         if (RESERVED_DIRECTIVES.contains(name)) {
             throw new IllegalArgumentException("'" + name + "' is managed by the deployment and cannot be overridden."
-                    + " Use the methods of LocalRedis instead (password, port, dir, replicas)");
+                    + " Remove it from config(…)."
+                    + " LocalRedis has its own methods for password, port, dir and replicas");
         }
         config.add(name + " " + value);
         return this;
@@ -380,8 +381,9 @@ public final class LocalRedis {
         ServerBinary.requireSupportedSystem();
         if (links && !Network.hasSourceAddresses()) {
             throw new LocalRedisException(
-                    "Network fault injection requires Linux, where all of 127.0.0.0/8 is loopback."
-                            + " On other systems, use 'lockstep drill --demo', or replicationLinks(true) in a test");
+                    "Network fault injection requires Linux, because it uses several addresses in 127.0.0.0/8."
+                            + " On other systems, run 'lockstep drill --demo'. In a test, replace links(true) with"
+                            + " replicationLinks(true), which injects faults only between data nodes");
         }
         LocalDeployment deployment = new LocalDeployment(this, ServerBinary.find(serverBin));
         try {

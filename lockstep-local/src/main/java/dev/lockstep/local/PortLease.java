@@ -101,8 +101,9 @@ final class PortLease implements AutoCloseable {
                 dataPort.close();
                 if (i == MAX_ATTEMPTS) {
                     throw new LocalRedisException(
-                            "Cannot find a free data port and cluster bus port (+" + BUS_PORT_OFFSET
-                                    + ") on 127.0.0.1 in " + MAX_ATTEMPTS + " attempts",
+                            "Cannot find a free pair of ports on 127.0.0.1 in " + MAX_ATTEMPTS
+                                    + " attempts. A cluster node needs port N for clients and port N + "
+                                    + BUS_PORT_OFFSET + " for the cluster bus",
                             e);
                 }
             }

@@ -108,8 +108,9 @@ final class Sentinels {
     private void awaitComplete(LocalServer sentinel, int replicas, int otherSentinels, Deadline deadline) {
         if (!deadline.await(() -> hasCompleteView(sentinel, replicas, otherSentinels))) {
             throw new LocalRedisException("Timed out after " + deadline + " waiting for " + sentinel
-                    + " to discover the deployment (expected replicas: " + replicas + ", other Sentinels: "
-                    + otherSentinels + "). Last lines of its log:\n" + sentinel.logTail(20));
+                    + " to discover " + replicas + (replicas == 1 ? " replica and " : " replicas and ") + otherSentinels
+                    + (otherSentinels == 1 ? " other Sentinel" : " other Sentinels") + ". Last lines of its log:\n"
+                    + sentinel.logTail(20));
         }
     }
 

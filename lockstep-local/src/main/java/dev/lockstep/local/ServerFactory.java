@@ -85,15 +85,15 @@ final class ServerFactory implements AutoCloseable {
                 if (log.contains("Dynamic loading not supported")) {
                     throw new LocalRedisException(
                             binary.path() + " (" + binary.version()
-                                    + ") cannot load modules: like the bundled server, it is statically linked."
-                                    + " Specify an installed redis-server or valkey-server with"
-                                    + " serverBin (--server-bin).",
+                                    + ") cannot load modules because it is statically linked."
+                                    + " Install a dynamically linked redis-server or valkey-server, and set"
+                                    + " serverBin (--server-bin) to its path.",
                             e);
                 }
                 if (log.contains("tls-port") && log.contains("Bad directive")) {
                     throw new LocalRedisException(
                             binary.path() + " (" + binary.version() + ") was built without TLS."
-                                    + " Specify a build with TLS support with serverBin (--server-bin).",
+                                    + " Set serverBin (--server-bin) to a build that supports TLS.",
                             e);
                 }
                 boolean portLost = fixedPort == 0 && log.contains("Address already in use");
@@ -316,8 +316,8 @@ final class ServerFactory implements AutoCloseable {
     /** @param betweenDataNodes whether the caller needs only a link between two data nodes */
     Network network(boolean betweenDataNodes) {
         if (network == null || !(settings.links || betweenDataNodes)) {
-            throw new IllegalStateException(
-                    "Cannot inject faults on this link. Start the deployment with LocalRedis.links(true)");
+            throw new IllegalStateException("Network fault injection is not enabled for this link."
+                    + " Start the deployment with LocalRedis.links(true)");
         }
         return network;
     }

@@ -94,7 +94,8 @@ final class SlotPeer implements AutoCloseable {
     private LocalRedisException failure(int slot, String problem, IOException cause) {
         return new LocalRedisException(
                 "Migration of slot " + slot + " failed: " + server + " " + problem + ". Moved " + move.moved() + " of "
-                        + move + "; retry the move with the current primaries of both shards",
+                        + move + ". To move the remaining slots, retry the move with the current primaries"
+                        + " of both shards",
                 cause);
     }
 

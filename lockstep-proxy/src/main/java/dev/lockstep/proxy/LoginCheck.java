@@ -80,7 +80,8 @@ final class LoginCheck {
             return Map.of(
                     ProxyRisk.CERTIFICATE,
                     "The TLS handshake with " + server + " failed (" + Causes.rootMessage(failure)
-                            + "). Check the server's certificate, and caFile, certFile and keyFile in the URI");
+                            + "). Check the server's certificate, and the caFile, certFile and keyFile parameters"
+                            + " of the Redis URI");
         }
         return failure.getCause() instanceof ConnectException || failure.getCause() instanceof NoRouteToHostException
                 ? Map.of(ProxyRisk.CONNECT, takesNoConnections(server, Causes.rootMessage(failure)))
@@ -89,7 +90,7 @@ final class LoginCheck {
 
     static String takesNoConnections(NodeAddress server, String reason) {
         return "Server " + server + " responds on existing connections, but does not accept new ones (" + reason
-                + "). Check the firewall, and the server's bind and maxclients";
+                + "). Check the firewall, and the server's bind and maxclients settings";
     }
 
     private boolean isRefusal(String reply) {

@@ -81,7 +81,7 @@ final class PrimaryVerifier {
         boolean matches = expected.equals(new InfoText(requireSuccess(reply)).field("run_id"));
         context.watcher().landed(node, matches, null);
         if (!matches) {
-            throw new IllegalStateException("a different server process now responds at its address");
+            throw new IllegalStateException("its run_id has changed, so the server was restarted or replaced");
         }
     }
 
@@ -127,8 +127,8 @@ final class PrimaryVerifier {
         // Only a server that is still there has rejected the connection.
         return control.send("INFO", "server").thenApply(reply -> {
             throw new ProxyException("it rejects connections without a client certificate (" + Causes.rootMessage(cause)
-                    + "). Add --lend-certificate to let all clients of the proxy use the certificate from"
-                    + " the URI");
+                    + "). Add --lend-certificate to let all clients of the proxy authenticate with the proxy's"
+                    + " own certificate (certFile in the Redis URI)");
         });
     }
 
@@ -140,7 +140,8 @@ final class PrimaryVerifier {
             requireSuccess(reply);
         }
         unfit = true;
-        throw new ProxyException("it requires no password, and --bind would expose it to the network. Set a password,"
+        throw new ProxyException("it requires no password, so the proxy would expose it to anyone who can reach"
+                + " the --bind address. Set a password on the server,"
                 + " require client certificates with --tls-ca, or add --allow-no-password");
     }
 

@@ -191,7 +191,7 @@ public final class Proxy implements AutoCloseable {
         } catch (TimeoutException e) {
             throw new TopologyException(
                     TopologyException.Kind.NO_PRIMARY,
-                    ("The proxy could not verify a primary in time. " + relays.route.problem()).strip(),
+                    ("The proxy timed out waiting for a usable primary. " + relays.route.problem()).strip(),
                     Set.of());
         }
     }
@@ -268,7 +268,10 @@ public final class Proxy implements AutoCloseable {
         listener.close().await();
         int open = status().connections();
         if (open > 0) {
-            LOG.info("Finished draining. Closing the remaining connections: {}", open);
+            LOG.info(
+                    "Finished draining. Closing {} remaining client {}",
+                    open,
+                    open == 1 ? "connection" : "connections");
         }
         awaitDrained(LAST_REPLIES_TIMEOUT, /* endRequests= */ true);
     }

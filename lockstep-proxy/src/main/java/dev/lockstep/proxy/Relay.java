@@ -93,7 +93,7 @@ final class Relay implements Peer.Listener {
     @Override
     public void onTimeout(Peer peer) {
         logRejection((peer == client ? "the client's host" : "the host of " + peer.remoteAddress())
-                + " did not acknowledge any data within keepAliveTimeout, so the connection was closed");
+                + " is unreachable (no TCP acknowledgment within keepAliveTimeout). Closed the connection");
     }
 
     /** Connects, waits or gives up, by the route's present state. */
@@ -103,7 +103,7 @@ final class Relay implements Peer.Listener {
             return;
         }
         if (waiting && nowNanos - acceptedAtNanos >= limits.maxWaitNanos) {
-            refuse("none was found within --max-wait");
+            refuse("the wait for one timed out (--max-wait)");
         } else if (latest == null || (state == State.CONNECTING && latest != target)) {
             awaitPrimary();
         } else if (state == State.WAITING && nowNanos - redialAtNanos >= 0) {
@@ -180,7 +180,7 @@ final class Relay implements Peer.Listener {
         boolean connectionFits = limits.addConnection();
         boolean bytesFit = limits.addBytes(heldRequests.readableBytes(), heldRequests.readableBytes());
         if (requestsEnded) {
-            refuse("the client has half-closed the connection");
+            refuse("the client closed its side of the connection");
         } else if (!connectionFits || !bytesFit) {
             refuse(connectionFits ? "too many request bytes are buffered" : "too many connections are waiting");
         } else {
@@ -256,7 +256,7 @@ final class Relay implements Peer.Listener {
     @Override
     public void onEndOfInput(Peer peer) {
         if (peer == client) {
-            endRequests("the client has half-closed the connection");
+            endRequests("the client closed its side of the connection");
         } else if (peer == server && state == State.CONNECTING) {
             awaitPrimary();
         } else if (peer == server) {

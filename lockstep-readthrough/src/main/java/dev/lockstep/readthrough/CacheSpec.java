@@ -284,12 +284,12 @@ public final class CacheSpec<V> {
                     + "); otherwise values would be reloaded constantly");
         }
         if (near != null && agreement == Agreement.NEVER_OLDER && near.lease().compareTo(NearLease.MAX_DURATION) > 0) {
-            throw new IllegalArgumentException("The near cache lease (how long it may serve a key after its deletion"
-                    + " in Redis) is " + format(near.lease())
+            throw new IllegalArgumentException("The near cache lease is " + format(near.lease())
                     + ", but must be at most "
                     + format(NearLease.MAX_DURATION)
-                    + ", because every transaction that changes the cache waits that long. Shorten the lease, or use"
-                    + " the weaker consistency level "
+                    + ". The lease is how long the near cache may serve a key deleted in Redis, and every transaction"
+                    + " that changes the cache waits that long. Shorten the lease, or use the weaker consistency"
+                    + " level "
                     + Agreement.SOON_EQUAL.id());
         }
     }

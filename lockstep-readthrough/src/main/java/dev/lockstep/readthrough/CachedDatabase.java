@@ -112,8 +112,8 @@ public final class CachedDatabase implements AutoCloseable {
         for (Class<?> type = source.getClass(); type != null; type = type.getSuperclass()) {
             if (type.getName().equals(TRANSACTION_AWARE_PROXY_CLASS)) {
                 throw new IllegalArgumentException(
-                        "This DataSource returns the current transaction's connection, whose uncommitted changes"
-                                + " must not be cached. Pass the target DataSource that the TransactionAwareDataSourceProxy wraps");
+                        "Cannot use a TransactionAwareDataSourceProxy: it returns the current transaction's connection,"
+                                + " so uncommitted data could be cached. Pass its target DataSource instead");
             }
         }
         return source;

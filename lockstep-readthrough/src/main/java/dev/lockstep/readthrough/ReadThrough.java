@@ -357,10 +357,10 @@ public final class ReadThrough<K, V> {
     private void warnIfNeverOlder() {
         if (invalidator != null) {
             warnings.warnOnce(
-                    "changed() was called on the cache '{}', which may leave stale values until they expire. If this"
-                            + " application changes the rows, call changing(connection, keys) before the commit"
-                            + " instead. With the consistency level 'never-older', changed() is only for changes made"
-                            + " outside the application",
+                    "changed() was called on the cache '{}', whose consistency level is 'never-older'. This may leave"
+                            + " stale values until they expire. For this application's own writes, call"
+                            + " changing(connection, keys) before the commit. Use changed() only for writes made outside"
+                            + " the application",
                     keyspace);
         }
     }
@@ -391,7 +391,7 @@ public final class ReadThrough<K, V> {
             return reachable.size() == redisKeys.size();
         } catch (RuntimeException e) {
             warnings.warnOnce(
-                    "Cannot evict from the cache '{}'; stale values may remain until they expire: {}",
+                    "Cannot evict from the cache '{}'; stale values may remain until they expire. Cause: {}",
                     keyspace,
                     e.toString());
             return false;

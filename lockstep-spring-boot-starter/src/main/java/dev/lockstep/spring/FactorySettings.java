@@ -77,8 +77,8 @@ abstract class FactorySettings extends LettuceConnectionFactory {
         Optional<String> method = callingSuperclassMethod();
         if (method.equals(Optional.of("getReactiveClusterConnection"))) {
             throw new InvalidDataAccessApiUsageException(
-                    "Commands to single nodes are not supported by Lockstep: use getReactiveClusterConnection()"
-                            + " of LockstepConnectionFactory.plain()");
+                    "Lockstep's connection factory does not support reactive commands to individual cluster nodes."
+                            + " Use LockstepConnectionFactory.plain().getReactiveClusterConnection() instead");
         }
         return method.isEmpty();
     }

@@ -183,7 +183,7 @@ public final class Backup {
         } catch (OperatorNeededException e) {
             throw e.toApiException();
         } catch (IOException e) {
-            throw new SyncException("Cannot write the backup in " + folder + ": " + e, e);
+            throw new SyncException("Cannot unpin '" + name + "' in the backup " + folder + ": " + e, e);
         }
     }
 

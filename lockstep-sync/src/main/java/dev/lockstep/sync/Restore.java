@@ -78,7 +78,8 @@ public final class Restore {
          */
         public Choice occurrence(int number) {
             if (number < 1) {
-                throw new IllegalArgumentException("The occurrence number must be 1 or greater, but was " + number);
+                throw new IllegalArgumentException("Restore points with the same name or time are numbered from 1, but"
+                        + " the requested occurrence was " + number);
             }
             return new Choice(folder, number, salvages);
         }

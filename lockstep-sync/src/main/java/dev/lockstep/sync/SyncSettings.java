@@ -41,8 +41,8 @@ public final class SyncSettings {
             throw new IllegalArgumentException(
                     "The URIs must not select a database (source: " + source.database() + ", target: "
                             + target.database()
-                            + "), because each database is copied to the one with the same number; use --databases"
-                            + " to select databases");
+                            + "). Remove the database number from the URIs, and use --databases to choose which"
+                            + " databases to copy");
         }
         return new SyncSettings(source, target, new CopyOptions());
     }
@@ -196,7 +196,8 @@ public final class SyncSettings {
      */
     public SyncSettings databases(Set<Integer> numbers) {
         if (numbers.stream().anyMatch(number -> number < 0)) {
-            throw new IllegalArgumentException("Database numbers must not be negative, but were " + numbers);
+            throw new IllegalArgumentException("Database numbers must not be negative, but one was "
+                    + numbers.stream().min(Integer::compare).orElseThrow());
         }
         return withSelection(numbers, selection().filter());
     }

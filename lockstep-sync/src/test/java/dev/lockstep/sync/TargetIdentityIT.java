@@ -145,7 +145,7 @@ class TargetIdentityIT {
             Files.writeString(pinFile(), "");
             assertThatThrownBy(pinned::start)
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("Cannot read the file");
+                    .hasMessageContaining("Cannot read the --pin-target file");
 
             Files.delete(pinFile());
             Copies.inStep(pinned, BOUND).close();

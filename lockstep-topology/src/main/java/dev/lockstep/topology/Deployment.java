@@ -524,7 +524,8 @@ public final class Deployment {
             boolean sentinel = mode == Mode.SENTINEL;
             if (sentinel && (primaryName == null || primaryName.isBlank())) {
                 throw new IllegalArgumentException(
-                        "The name of the primary is missing; add the name that the sentinels monitor, such as #mymaster");
+                        "The name of the primary is missing; append the name that the sentinels monitor to the URI,"
+                                + " as in redis-sentinel://host:26379#mymaster");
             }
             if (!sentinel && (primaryName != null || sentinelLogin.isConfigured() || sentinelTlsDiffers)) {
                 throw new IllegalArgumentException(

@@ -80,16 +80,16 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--keep",
             paramLabel = "TIME",
-            description = "Retention period, such as 30d. The two latest snapshots and their writes are always"
-                    + " kept. Default: the directory's previous setting, or 7d.",
+            description = "How long to keep backup files, such as 30d. The two latest snapshots and the writes after"
+                    + " them are always kept. Default: the value last used with this directory, or 7d.",
             order = 4)
     private Duration retention = Duration.ofDays(7);
 
     @Option(
             names = "--release",
             paramLabel = "NAME",
-            description = "Unpin a restore point and exit. When the source loses many keys, the last restore point"
-                    + " before the loss is pinned automatically, which exempts it from --keep.",
+            description = "Unpin this restore point, so that --keep can delete it, and exit. When the source loses"
+                    + " many keys, the backup automatically pins the last restore point before the loss.",
             order = 6)
     private @Nullable String momentToRelease;
 
@@ -111,14 +111,14 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(names = "--once", description = "Exit as soon as a new restore point is available.", order = 7)
     private boolean once;
 
-    @Option(names = "--pack", description = "Compress each completed file with gzip.", order = 8)
+    @Option(names = "--pack", description = "Compress each backup file with gzip once it is complete.", order = 8)
     private boolean pack;
 
     @Option(
             names = "--after",
             paramLabel = "PROGRAM",
-            description = "Run this program for each completed file, for example to upload it. It runs in the"
-                    + " backup directory, with the file's path as its only argument.",
+            description = "Run this program for each completed backup file, for example to upload the file. The"
+                    + " program runs in the backup directory, with the file's path as its only argument.",
             order = 9)
     private @Nullable Path hookProgram;
 
@@ -250,8 +250,8 @@ public final class BackupCommand implements Callable<Integer> {
         }
         output.event(
                 Level.WARN,
-                "--keep " + number + " has no unit, so this run will not delete old backup files."
-                        + " Use " + number + "d for days, or " + number
+                "--keep " + number + " has no unit. As a precaution, no old backup files are deleted. Run the command"
+                        + " again with --keep " + number + "d for days, or --keep " + number
                         + "s for seconds");
         return backup.delete(false);
     }

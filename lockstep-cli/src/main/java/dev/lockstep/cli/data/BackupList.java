@@ -137,7 +137,7 @@ record BackupList(
             };
             output.line("  " + label + ": " + item.moment + ", "
                     + (item.keys == null ? "key count unknown" : Plural.of(item.keys, "key")) + ", at "
-                    + item.momentTime + (item.pinned ? " (pinned; unpin with backup --release)" : ""));
+                    + item.momentTime + (item.pinned ? " (kept until you unpin it with backup --release)" : ""));
         }
         damage.forEach(place -> output.line("Corrupt: " + place));
         output.line("This listing does not verify checksums. To verify them, run:");

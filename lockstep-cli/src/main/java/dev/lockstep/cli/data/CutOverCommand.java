@@ -32,8 +32,9 @@ import picocli.CommandLine.Option;
                     + " cannot pause) and rechecks the recently changed keys. This command shows the progress and"
                     + " reports when to switch.",
             "Ctrl-C cancels the cut-over, and sync keeps running.",
-            "With --source-lost, promotes the target when the source is down, even if sync is not running, and reports"
-                    + " the time up to which writes were replicated. If interrupted, run the command again."
+            "If the source is down, use --source-lost to fail over to the target. This works even if sync is not"
+                    + " running, and reports the time up to which writes were replicated. If the failover is"
+                    + " interrupted, run the command again."
         },
         footer = {
             "",
@@ -89,8 +90,9 @@ public final class CutOverCommand implements Callable<Integer> {
     @Option(
             names = "--quiet-for",
             paramLabel = "TIME",
-            description = "When you stop the writers yourself, how long the source must receive no writes before the"
-                    + " cut-over continues. Default: 1.5s, or longer if writes were infrequent.",
+            description = "How long the source must receive no writes before the cut-over continues. Applies only if"
+                    + " you stop the writers yourself, as with --no-pause. Default: 1.5s, or longer if writes were"
+                    + " infrequent.",
             order = 4)
     private Duration quietPeriod = Duration.ZERO;
 
@@ -182,7 +184,8 @@ public final class CutOverCommand implements Callable<Integer> {
                 ExitCode.INTERRUPTED,
                 task,
                 () -> output.progress(
-                        "Interrupted. Run the command again before you switch the application to the target."));
+                        "Interrupted; the promotion of the target may be incomplete. Run the command again before you"
+                                + " switch the application to the target."));
     }
 
     /** The name of sync's key for slot 0, with which the names of its other keys in that slot begin. */
@@ -197,7 +200,8 @@ public final class CutOverCommand implements Callable<Integer> {
     private String adviceAfterFailure(CutOverFacts facts) {
         return "The sync keeps running"
                 + (facts.exitCode() == ExitCode.FINDINGS
-                        ? ". Stop all other writers to the target, then force a new full copy by running DEL '"
+                        ? ". To fix the differences, first make sure that only sync writes to the target. Then force"
+                                + " a new full copy by deleting the sync's checkpoint key: run DEL '"
                                 + checkpointKey() + "' on the target"
                         : "");
     }

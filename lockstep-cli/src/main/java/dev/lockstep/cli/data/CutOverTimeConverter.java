@@ -14,7 +14,8 @@ final class CutOverTimeConverter implements ITypeConverter<Instant> {
         Instant time = new RestorePointArgument.Converter().convert(text).time();
         if (time == null) {
             throw new TypeConversionException(
-                    "'" + text + "' is not a timestamp. Run sync without --overwrite-cut-over to see the value to use");
+                    "'" + text + "' is not a timestamp. Run sync without --overwrite-cut-over to see the time of the"
+                            + " earlier cut-over, then pass that time");
         }
         return time;
     }

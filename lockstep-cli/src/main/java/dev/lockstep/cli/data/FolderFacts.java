@@ -46,12 +46,14 @@ record FolderFacts(
         static AgeCheck of(
                 Optional<Instant> latestRestorable, Optional<String> staleReason, Duration maxAge, Instant now) {
             if (latestRestorable.isEmpty()) {
-                return new AgeCheck(false, null, "the latest restore point is not usable");
+                return new AgeCheck(false, null, "the latest restore point is missing or cannot be restored");
             }
             Instant time = latestRestorable.get();
             if (BackupReport.isInFuture(time, now)) {
                 return new AgeCheck(
-                        false, time.toString(), "the latest restore point is in the future, so its age is unknown");
+                        false,
+                        time.toString(),
+                        "the latest restore point is ahead of this host's clock, so --max-age" + " cannot be checked");
             }
             boolean ok = !time.plus(maxAge).isBefore(now);
             if (ok && staleReason.isPresent()) {

@@ -61,7 +61,7 @@ final class KeptKeysFile implements Closeable {
             String start = new String(in.readNBytes(HEADER.length()), StandardCharsets.UTF_8);
             if (!start.isEmpty() && !start.equals(HEADER)) {
                 throw new IllegalArgumentException("--kept-keys would overwrite " + path
-                        + ", which is not a --kept-keys report. Choose another file");
+                        + ", which contains other data. Choose a new or empty file");
             }
         }
     }

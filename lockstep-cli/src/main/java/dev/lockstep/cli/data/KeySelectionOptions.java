@@ -54,9 +54,9 @@ final class KeySelectionOptions {
     @Option(
             names = "--copy-name",
             paramLabel = "NAME",
-            description = "Name of this sync, required if several syncs write to one target. Keep their keys apart"
-                    + " with --include, --map-prefix or --map-database. A named sync ignores function libraries that"
-                    + " exist only in the target.",
+            description = "Name of this sync, required if several syncs write to one target. Their keys must not"
+                    + " overlap; use --include, --map-prefix or --map-database. A sync with a name never deletes"
+                    + " function libraries from the target.",
             order = 7)
     private @Nullable String copyName;
 

@@ -61,7 +61,8 @@ record LoadFacts(
         if (!loaded) {
             output.line("The files contain " + contents
                     + (memoryUnknown
-                            ? ". Cannot determine whether they fit in the target's memory; see the warning."
+                            ? ". Cannot determine whether this data fits in the target's memory; see the warning for"
+                                    + " the reason."
                             : ". No blocking problems found."));
             return;
         }

@@ -12,7 +12,8 @@ final class LoadTargetOptions {
 
     @Option(
             names = "--allow-eviction",
-            description = "Continue if the target evicts keys during the load. Default: fail.",
+            description = "Continue loading data even if the target evicts keys, which are then lost. Default: stop"
+                    + " with an error.",
             order = 13)
     private boolean allowEviction;
 

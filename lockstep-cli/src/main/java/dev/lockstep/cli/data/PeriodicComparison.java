@@ -97,7 +97,8 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
             return true;
         } catch (FellBehindException e) {
             lastResult = failed(Message.of("cli.comparison.fell-behind"));
-            LOG.info("Comparison cancelled because sync fell behind; it will be retried later");
+            LOG.info("Periodic comparison (--verify-every) cancelled because the target is lagging behind the source;"
+                    + " retrying later");
         } catch (RuntimeException e) {
             if (!closed) {
                 Message message = Message.from(e);

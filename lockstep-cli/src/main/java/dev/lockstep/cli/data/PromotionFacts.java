@@ -75,9 +75,11 @@ record PromotionFacts(
         output.line(String.format(Locale.ROOT, "  Keys waiting to be copied again: %,d.", keysAwaitingRepair)
                 + (keysAwaitingRepair == 0
                         ? ""
-                        : " They may be missing or incomplete. List them with SMEMBERS '" + keyPrefix + ":doubts'."));
+                        : " These keys may be missing or incomplete in the target. To list them, run SMEMBERS '"
+                                + keyPrefix + ":doubts' on the target."));
         if (unappliedBytes > 0) {
-            output.line("  Received by sync but not applied: " + Plural.of(unappliedBytes, "byte") + ".");
+            output.line("  Writes received from the source but not applied to the target: "
+                    + Plural.of(unappliedBytes, "byte") + ".");
         }
         output.line("");
         warnings.forEach(warning -> output.line("Warning: " + warning + "."));

@@ -29,8 +29,9 @@ final class ServiceOptions {
     @Option(
             names = "--listen",
             paramLabel = "ADDRESS",
-            description = "Serve /metrics, /healthz, /readyz and the sync status (read by watch --copy) over HTTP."
-                    + " ADDRESS is HOST:PORT, or just a port such as 9641 to listen on 127.0.0.1.",
+            description = "Serve /metrics, /healthz and /readyz over HTTP, and the sync status for the watch"
+                    + " command's --copy option. ADDRESS is HOST:PORT, or just a port such as 9641 to listen on"
+                    + " 127.0.0.1.",
             order = 40)
     private @Nullable String listen;
 
@@ -40,8 +41,8 @@ final class ServiceOptions {
     @Option(
             names = "--verify-every",
             paramLabel = "TIME",
-            description = "Compare source and target once the sync is live, and then again at this interval, such"
-                    + " as 6h.",
+            description = "Compare source and target at this interval, such as 6h. The first comparison starts when"
+                    + " the target has caught up with the source.",
             order = 42)
     private @Nullable Duration verifyEvery;
 

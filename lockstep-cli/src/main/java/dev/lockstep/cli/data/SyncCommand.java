@@ -131,10 +131,11 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--existing",
             paramLabel = "WHAT",
-            description = "How to handle keys already in the target when a new sync starts. replace: delete those that"
-                    + " are not in the source. fail: refuse to start. wipe: empty the target first. keep (files only):"
-                    + " keep them and add the missing keys. Default: fail for files, otherwise replace. If the source"
-                    + " is empty, keys are deleted only if this option is set.",
+            description = "How to handle keys already in the target when a new sync starts. replace: delete those"
+                    + " that are not in the source. fail: refuse to start. wipe: empty the target first. keep (files"
+                    + " only): keep them and add the missing keys. Default: fail for files, otherwise replace. As a"
+                    + " safeguard, if the source is empty, the target's keys are deleted only if you set this option"
+                    + " explicitly.",
             order = 10)
     private Existing existing = Existing.REPLACE;
 
@@ -157,8 +158,9 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--accept-loss",
-            description = "Continue even if the source has lost more than half of its keys, for example in a restart,"
-                    + " and delete those keys from the target too. Does not cover losses after the sync has caught up.",
+            description = "Continue even if the source has lost more than half of its keys, for example in a restart."
+                    + " Those keys are then deleted from the target too. Once the target has caught up, another such"
+                    + " loss stops the sync as usual.",
             order = 15)
     private boolean acceptLoss;
 
@@ -173,17 +175,18 @@ public final class SyncCommand implements Callable<Integer> {
             names = "--lose",
             paramLabel = "WHAT",
             split = ",",
-            description = "Features to drop if the target does not support them: field-expiry (hash field TTLs),"
-                    + " member-expiry (set member TTLs), released-entries (XNACK state), duplicate-ids (XADD IDMP"
-                    + " deduplication). Default: stop with an error.",
+            description = "Metadata that sync may discard if the target cannot store it: field-expiry (hash field"
+                    + " TTLs), member-expiry (set member TTLs), released-entries (XNACK state), duplicate-ids (XADD"
+                    + " IDMP deduplication). By default, sync stops with an error instead.",
             order = 16)
     private String[] droppedFeatures = {};
 
     @Option(
             names = "--way",
             paramLabel = "WAY",
-            description = "How to read the source. psync: replicate like a replica. key-by-key: read each changed"
-                    + " key, with weaker guarantees. Default: auto (psync, unless the source rejects it).",
+            description = "How to read the source. psync connects as a replica. key-by-key copies the current value"
+                    + " of each changed key, so it can skip intermediate values and does not preserve transactions"
+                    + " or the order of writes. Default: auto (psync, unless the source rejects PSYNC).",
             converter = CopyModeConverter.class,
             order = 17)
     private Way copyMode = Way.AUTO;
@@ -205,8 +208,8 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--salvage",
-            description = "If files are corrupt, load each server's data up to the first corruption. Default:"
-                    + " load nothing.",
+            description = "With --from file:PATH, load each server's files up to the first corrupt data and skip the"
+                    + " rest. By default, nothing is loaded if a file is corrupt.",
             order = 18)
     private boolean salvage;
 
@@ -285,8 +288,9 @@ public final class SyncCommand implements Callable<Integer> {
                 List.of("--salvage", "--allow-eviction", "--ignore-target-memory", "--require-fit", "--kept-keys"),
                 "--from file:PATH");
         if (existing == Existing.KEEP) {
-            throw common.usageError("--existing keep works only with --from file:PATH and with restore, because a"
-                    + " continuous sync must be the only writer of its keys. Use fail or replace");
+            throw common.usageError("--existing keep works only with --from file:PATH or the restore command. To sync"
+                    + " from a running server, use --existing fail to require an empty target, or --existing replace"
+                    + " to overwrite the target and delete its extra keys");
         }
         validateMemberOptions();
         SyncSettings settings = common.validate(() ->
@@ -307,8 +311,8 @@ public final class SyncCommand implements Callable<Integer> {
     private void validateMemberOptions() {
         if (common.isGiven("--member") && cutOver) {
             throw common.usageError(
-                    "--cut-over cannot be used with --member, because one write pause must cover all sync"
-                            + " processes. Leave them running, and use '" + Output.commandName()
+                    "--cut-over cannot be used with --member, because all sync processes must cut over together."
+                            + " Start each process without --cut-over, then run '" + Output.commandName()
                             + " cut-over --to TARGET'");
         }
         if (common.isGiven("--member") && existing == Existing.WIPE) {
@@ -320,7 +324,9 @@ public final class SyncCommand implements Callable<Integer> {
     }
 
     private int load(Output output) throws Exception {
-        common.rejectOptions(DEPLOYMENT_ONLY_OPTIONS, "--from file:PATH, which loads files once");
+        common.rejectOptions(
+                DEPLOYMENT_ONLY_OPTIONS,
+                "--from file:PATH; the option applies only to a sync from a" + " running server");
         if (pinTarget) { // the systemd unit passes it whatever the source is
             output.event(Level.WARN, "--pin-target is ignored with --from file:PATH");
             pinTarget = false;
@@ -396,13 +402,13 @@ public final class SyncCommand implements Callable<Integer> {
                     service.stopComparing();
                 }
                 if (cutOverResult.isPresent() && serviceOptions.isLogEnabled()) {
-                    log.info(
-                            "Cut-over complete; sync has ended. If restarted, it will refuse to overwrite this target");
+                    log.info("Cut-over complete; sync has ended. To protect the application's new writes, sync will"
+                            + " refuse to overwrite this target if it is started again");
                     return ExitCode.OK;
                 }
                 if (untilCaughtUp && !cutOver && !output.isJson()) {
                     log.printMessage("Done: the target has caught up with the source"
-                            + (member.isOnly() ? "" : " for the slots of --member " + member)
+                            + (member.isOnly() ? "" : " for the hash slots assigned to --member " + member)
                             + ". To copy later writes, run sync again.");
                 }
                 // With --cut-over, the copy has caught up, so cut over now. Otherwise report the ordered cut-over, if

@@ -131,7 +131,8 @@ final class SyncLog implements SyncListener, CutOverListener {
     /** Logs where the next start continues. */
     void logResumePoint(Path spool) {
         if (sync == null) {
-            info("Stopped before copying began. The next run resumes from the checkpoint in the target");
+            info("Stopped before copying began. If an earlier run saved its progress in the target, the next run"
+                    + " resumes from that point");
             return;
         }
         if (keyByKey) {
@@ -145,10 +146,11 @@ final class SyncLog implements SyncListener, CutOverListener {
 
     static String describeResumePoint(SyncProgress.Lane progress) {
         return switch (progress.phase()) {
-            case CONNECTING -> "not connected; the next run resumes from the checkpoint in the target";
+            case CONNECTING -> "stopped while connecting; the next run resumes from any progress saved in the target";
             case FULL_COPY ->
                 "the full copy stopped after " + Plural.of(progress.keys(), "key")
-                        + "; the next run resumes it if the spool directory has the complete snapshot";
+                        + "; the next run can resume the copy only if the source's snapshot was fully downloaded to"
+                        + " the spool directory";
             case CATCH_UP, LIVE ->
                 "the target has all writes up to replication offset " + progress.applied()
                         + "; the next run resumes there if the spool directory or the source's replication"

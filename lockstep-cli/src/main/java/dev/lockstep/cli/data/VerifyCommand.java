@@ -39,21 +39,22 @@ import picocli.CommandLine.Parameters;
                     + " differ without printing their values.",
             "Applications can keep writing to both sides: a key is reported only if it still"
                     + " differs after being rechecked.",
-            "With DIR, reads every value and command in a backup or in a server's data files. No server is needed."
+            "With DIR, checks a backup or a server's data files for corruption by reading them in full. No running"
+                    + " server is needed."
         },
         footer = {
             "",
-            "If a URI has no password, LOCKSTEP_SOURCE_AUTH or LOCKSTEP_TARGET_AUTH is used, then"
-                    + " REDISCLI_AUTH. For sentinels, LOCKSTEP_SOURCE_SENTINEL_AUTH or"
-                    + " LOCKSTEP_TARGET_SENTINEL_AUTH is used, then REDIS_SENTINEL_PASSWORD. To compare a"
-                    + " replica, use its own address with redis://.",
+            "If a URI has no password, the password is read from the environment variable LOCKSTEP_SOURCE_AUTH or"
+                    + " LOCKSTEP_TARGET_AUTH, falling back to REDISCLI_AUTH. Sentinel passwords are read from"
+                    + " LOCKSTEP_SOURCE_SENTINEL_AUTH or LOCKSTEP_TARGET_SENTINEL_AUTH, falling back to"
+                    + " REDIS_SENTINEL_PASSWORD. To compare a replica, pass its address as redis://HOST:PORT.",
             "",
             "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Exit codes (see also ${ROOT-COMMAND-NAME} --help):",
-            "  0    equal, or DIR is intact",
-            "  1    inconclusive (a key kept changing), or no keys with --fail-on-empty",
-            "  3    different, or DIR is corrupt, has a gap or has no restore point",
+            "  0    source and target are equal, or DIR is intact",
+            "  1    inconclusive (a key kept changing), or --fail-on-empty found no keys",
+            "  3    the data differs, or DIR is corrupt, has a gap or has no restore point",
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} verify /var/backups/redis",
@@ -91,7 +92,7 @@ public final class VerifyCommand implements Callable<Integer> {
             paramLabel = "TIME",
             description = "Check that the backup is current. Exit with 3 if the latest restore point is unusable or"
                     + " older than TIME, or if the backed-up server no longer receives the application's writes."
-                    + " Earlier gaps are ignored.",
+                    + " Gaps in the backup before the latest restore point do not fail this check.",
             order = 2)
     private @Nullable Duration maxAge;
 

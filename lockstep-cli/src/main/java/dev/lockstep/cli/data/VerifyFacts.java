@@ -80,11 +80,11 @@ record VerifyFacts(
                 differing,
                 unsettled == 0 ? "" : String.format(Locale.ROOT, ", %,d inconclusive", unsettled)));
         if (member != null) {
-            output.line("Only this part of the keys was compared. Source and target are equal if every --member"
-                    + " run reports EQUAL.");
+            output.line("Only this part of the keys was compared. To compare all keys, run verify once for each value"
+                    + " of --member. Source and target are equal if every run reports EQUAL.");
         }
         if (noKeyChosen) {
-            output.line("No key in the source or target" + (member == null ? "" : " (in this part of the keys)")
+            output.line("No key in the source or target" + (member == null ? "" : " that is assigned to this --member")
                     + " matches the patterns. Check --include and --exclude.");
         }
         print(output, "DIFFERENCE", differences, differing);

@@ -114,18 +114,20 @@ final class DrillOptions {
             names = "--duration",
             paramLabel = "TIME",
             description =
-                    "How long to run the load, from 5s (10s for the sync and database workloads) to 1h. Default: 60s"
-                            + " for a random client drill, 40s for sync (one fault every 10s), 30s for database.",
+                    "How long to run the workload, up to 1h. The minimum is 5s for --workload client, otherwise 10s."
+                            + " Default: 60s for client with a random fault schedule, 40s for sync, 30s for"
+                            + " database.",
             order = 2)
     private @Nullable Duration duration;
 
     @Option(
             names = "--faults",
             paramLabel = "LIST",
-            description = "Comma-separated faults to inject; an unknown name prints the list. The default depends on"
-                    + " --workload. client: all. sync: 'usual' (all except empty-source, exchange-source and the lag"
-                    + " faults). database: faults on the primary and slot migrations. Atomic and cancelled slot"
-                    + " migrations run only if named.",
+            description = "Comma-separated faults to inject; an unknown name prints the valid names. By default,"
+                    + " --workload client injects all faults, and --workload database injects slot migrations and"
+                    + " faults on the Redis primary. --workload sync defaults to 'usual', which omits empty-source,"
+                    + " exchange-source and the faults that cause lag. Atomic and cancelled slot migrations run only"
+                    + " if you list them.",
             order = 3)
     private @Nullable String faults;
 
@@ -155,16 +157,16 @@ final class DrillOptions {
             paramLabel = "FILE",
             description =
                     "The redis-server or valkey-server binary to run. Default: the one on the PATH, or the bundled"
-                            + " Redis in a source checkout.",
+                            + " Redis if you run Lockstep from a source checkout.",
             order = 8)
     private @Nullable Path serverBin;
 
     @Option(
             names = "--database-faults",
             paramLabel = "LIST",
-            description = "Comma-separated faults for --workload database, or none. Faults of the database:"
-                    + " end-connections, restart, switchover. Faults of an application process: stale-address,"
-                    + " stop-pod, cut-pod-redis, cut-pod-database. With --follow: also waiting-replica, kill-follower,"
+            description = "Comma-separated faults to inject with --workload database, or 'none'. Database faults:"
+                    + " end-connections, restart, switchover. Application faults: stale-address, stop-pod,"
+                    + " cut-pod-redis, cut-pod-database. --follow adds waiting-replica, kill-follower and"
                     + " cut-followers. Default: all.",
             order = 12)
     private @Nullable String databaseFaults;
@@ -204,14 +206,15 @@ final class DrillOptions {
 
     @Option(
             names = "--no-controls",
-            description = "With --workload database, skip the baseline caches to reduce the load.",
+            description = "With --workload database, test only Lockstep's caches. Skips the conventional caches that"
+                    + " otherwise run for comparison, which reduces the load.",
             order = 17)
     private boolean noControls;
 
     @Option(
             names = "--follow",
-            description = "With --workload database, test a cache that is invalidated from the database's change log"
-                    + " instead of by its writers.",
+            description = "With --workload database, test a cache that is invalidated by reading the database's"
+                    + " change log (WAL or binlog), rather than by the application code that writes the data.",
             order = 17)
     private boolean follow;
 

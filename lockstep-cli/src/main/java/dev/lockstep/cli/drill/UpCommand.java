@@ -86,7 +86,7 @@ public final class UpCommand implements Callable<Integer> {
             paramLabel = "FILE",
             description =
                     "The redis-server or valkey-server binary to run. Default: the one on the PATH, or the bundled"
-                            + " Redis in a source checkout.",
+                            + " Redis if you run Lockstep from a source checkout.",
             order = 20)
     private @Nullable Path serverBin;
 

@@ -38,7 +38,7 @@ import picocli.CommandLine.Parameters;
             "",
             "To run all checks, the Redis user needs these ACL permissions on the data nodes:",
             "  " + Doctor.RIGHTS,
-            "Checks that lack a permission are skipped and listed.",
+            "If a permission is missing, the report lists the checks that were skipped.",
             "",
             "Exits with 3 if a finding reaches the --fail-on severity, and 4 if no server of a deployment responds.",
             "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
@@ -66,10 +66,13 @@ public final class DoctorCommand implements Callable<Integer> {
     @Option(
             names = "--explain",
             paramLabel = "CODE",
-            description = "Explain a check. With a URI, also show its findings in full.")
+            description = "Explain the check with this code. If a URI is given, also show what the check found.")
     private @Nullable String explain;
 
-    @Option(names = "--fix-script", description = "Print the fixes as a shell script. Risky commands are disabled.")
+    @Option(
+            names = "--fix-script",
+            description =
+                    "Print the fixes as a shell script. Risky commands run only if" + " you enable them in the script.")
     private boolean fixScript;
 
     @Option(
@@ -146,7 +149,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 + (similar.isEmpty()
                         ? "Expected one of: " + String.join(", ", codes)
                         : "Similar codes: " + String.join(", ", similar))
-                + ". For the codes that only watch reports, see docs/watch.md";
+                + ". For the codes that are specific to 'lockstep watch', see docs/watch.md";
     }
 
     private ExitCode run(Output output, AcceptedFindings accepted) {

@@ -88,7 +88,7 @@ final class DoctorSummary {
     }
 
     DoctorSummary addHint() {
-        return blankLine().text("", "Add --explain CODE for details, or --fix-script for the commands.");
+        return blankLine().text("", "Add --explain CODE for details, or --fix-script to print the fix commands.");
     }
 
     /** Adds the description of a check, and its findings in full. */

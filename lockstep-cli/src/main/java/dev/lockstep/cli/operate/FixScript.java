@@ -20,8 +20,8 @@ final class FixScript {
 
     static List<String> header() {
         return List.of(
-                "# Fixes suggested by lockstep doctor. Review them, and run this file with sh while the servers",
-                "# are still in this state. Passwords are read from REDISCLI_AUTH.",
+                "# Fixes suggested by lockstep doctor. Review them, then run this file with sh. If the servers",
+                "# have changed since, regenerate the file first. Passwords are read from REDISCLI_AUTH.",
                 "# Commands that can lose data or change a limit are disabled. To run one, change 'if false' to 'if true'.");
     }
 

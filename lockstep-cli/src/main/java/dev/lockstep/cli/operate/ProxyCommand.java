@@ -119,7 +119,8 @@ public final class ProxyCommand implements Callable<Integer> {
 
     @Option(
             names = "--lend-certificate",
-            description = "Use the TLS client certificate from the URI for all proxied connections to the servers.",
+            description = "Present the proxy's TLS client certificate, which is set in the URI, to Redis on behalf of"
+                    + " every client.",
             order = 23)
     private boolean lendCertificate;
 
@@ -215,13 +216,17 @@ public final class ProxyCommand implements Callable<Integer> {
         gauge(
                 registry,
                 "primary.available",
-                "1 if new connections reach a primary, 0 if they wait",
+                "1 if a primary is available, 0 if new connections must wait for one",
                 status.primary() == null ? 0 : 1);
         gauge(registry, "connections", "Open client connections", status.connections());
         gauge(registry, "waiting.connections", "Connections waiting for a primary", status.waiting());
         gauge(registry, "waiting.bytes", "Bytes buffered for connections waiting for a primary", status.waitingBytes());
         counter(registry, "accepted.connections", "Accepted client connections", status.accepted());
-        counter(registry, "refused.connections", "Connections that never reached a primary", status.refused());
+        counter(
+                registry,
+                "refused.connections",
+                "Client connections rejected because no primary was available",
+                status.refused());
         counter(registry, "primary.changes", "Number of primary changes", status.primaryChanges());
     }
 

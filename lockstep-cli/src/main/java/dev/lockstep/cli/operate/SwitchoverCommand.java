@@ -57,8 +57,8 @@ public final class SwitchoverCommand implements Callable<Integer> {
 
     @Option(
             names = "--accept-differences",
-            description = "Proceed even if applications could not authenticate or write on the new primary, or if"
-                    + " the switchover aborts an atomic slot migration.",
+            description = "Proceed even if the new primary may reject the credentials or writes of applications, or"
+                    + " if the switchover would abort an atomic slot migration.",
             order = 2)
     private boolean acceptDifferences;
 
@@ -95,11 +95,11 @@ public final class SwitchoverCommand implements Callable<Integer> {
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
             throw refusal(
                     watcher.deployment().mode() == Deployment.Mode.CLUSTER
-                            ? "the redis:// address belongs to a Redis Cluster. " + advice
-                                    + ". If you run the cluster yourself, use redis-cluster://host:port"
-                            : "clients that use a fixed redis:// address cannot discover a new primary. "
-                                    + advice
-                                    + ". If the server is monitored by Sentinel, use redis-sentinel://host:26379#name");
+                            ? "the redis:// address belongs to a Redis Cluster. If you run the cluster yourself,"
+                                    + " rerun with a redis-cluster://host:port URI. " + advice
+                            : "a redis:// URI is a fixed address, so clients would not find the new primary. If"
+                                    + " Sentinel monitors the server, rerun with a redis-sentinel://host:26379#name"
+                                    + " URI. " + advice);
         }
         // unkeptPromises() maps each unsupported guarantee to its reason. Durable writes need replication offsets, as
         // a switchover does.

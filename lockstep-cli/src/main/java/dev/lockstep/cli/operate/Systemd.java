@@ -26,7 +26,8 @@ final class Systemd {
         String count = System.getenv("LISTEN_FDS");
         if (!"1".equals(count)) {
             throw new IllegalArgumentException("Expected 1 socket from systemd, but got " + count
-                    + ". In the socket unit's drop-in, add an empty ListenStream= line before your own");
+                    + ". In the socket unit's drop-in file, clear the default address with an empty ListenStream="
+                    + " line before the line that sets your address");
         }
         return OptionalInt.of(FIRST_DESCRIPTOR);
     }
@@ -51,7 +52,8 @@ final class Systemd {
         } catch (IOException e) {
             LoggerFactory.getLogger(Systemd.class)
                     .warn(
-                            "Cannot notify systemd that the service is ready: {}. Set Type=exec in a drop-in",
+                            "Cannot notify systemd that the service is ready: {}. To start without this"
+                                    + " notification, set Type=exec in the service unit",
                             e.getMessage());
         }
     }

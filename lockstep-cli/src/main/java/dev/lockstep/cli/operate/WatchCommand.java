@@ -50,15 +50,16 @@ public final class WatchCommand implements Callable<Integer> {
     @Option(
             names = "--copy",
             paramLabel = "[NAME=]URL",
-            description = "Monitor the sync process with this --listen address, such as http://127.0.0.1:9641."
-                    + " Use the same NAME for all processes of one sync (see sync --member). Can be repeated.",
+            description = "Monitor the 'lockstep sync' process that listens at this URL, such as"
+                    + " http://127.0.0.1:9641. If a job is split across processes with 'sync --member', give them all"
+                    + " the same NAME. Can be repeated.",
             order = 1)
     private List<String> copies = new ArrayList<>();
 
     @Option(
             names = "--copy-lag",
             paramLabel = "TIME",
-            description = "Lag at which a sync is reported as lagging. Default: 10s.",
+            description = "Report a sync job as lagging when its target is this far behind its source. Default: 10s.",
             order = 2)
     private @Nullable Duration copyLag;
 

@@ -184,8 +184,8 @@ final class ConfigFile {
             throw invalid(
                     value.getStartMark(),
                     key
-                            + " has \\x in double quotes, which YAML reads as a character instead of a byte; use"
-                            + " single quotes");
+                            + " has \\x in double quotes, where YAML turns \\xNN into a Unicode character. To"
+                            + " specify a raw byte, use single quotes");
         }
         return isQuoted(value) ? scalar.getValue() : scalar.getValue().strip(); // YAML ends a block with a line break
     }
@@ -196,7 +196,8 @@ final class ConfigFile {
                 .results()
                 .findFirst()
                 .map(sign -> ". Line " + yaml.substring(0, sign.end()).lines().count()
-                        + " contains the full-width character " + sign.group(1) + "; YAML requires ASCII , : [ ]")
+                        + " contains the full-width character " + sign.group(1)
+                        + " (YAML syntax requires ASCII punctuation)")
                 .orElse("");
     }
 

@@ -137,7 +137,8 @@ public final class ConfigOption {
             if (seen.put(argument, entry) != null) {
                 throw invalid(
                         entry,
-                        "is specified twice; keep one entry" + (argument.isMultiValue() ? ", with a list [a, b]" : ""));
+                        "is specified twice; keep one entry"
+                                + (argument.isMultiValue() ? " and list all values in it, as in [a, b]" : ""));
             }
             if (entry.values().size() != 1 && !argument.isMultiValue()) {
                 throw invalid(entry, "takes a single value, not a list");
@@ -148,15 +149,15 @@ public final class ConfigOption {
                         .warn(errorMessage(
                                 entry,
                                 "contains a full-width comma or semicolon, which is treated as part of the"
-                                        + " value. Use a list such as ['a', 'b'] for several values, or quote"
-                                        + " a single value"));
+                                        + " value. Write several values as a list, such as ['a', 'b']. If it is"
+                                        + " one value, put it in quotes"));
             }
             if (argument.isMultiValue()
                     && entry.unquoted().stream().anyMatch(value -> looksLikeSeveralValues(value, argument))) {
                 throw invalid(
                         entry,
-                        "appears to contain several values. Use a list such as ['a', 'b'] for several values,"
-                                + " or quote a single value");
+                        "appears to contain several values. Write them as a list, such as ['a', 'b']."
+                                + " If it is one value, put it in quotes");
             }
         }
         return seen;

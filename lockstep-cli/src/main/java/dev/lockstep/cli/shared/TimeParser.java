@@ -161,7 +161,7 @@ public final class TimeParser {
                 .filter(month -> month.name().startsWith(word) || word.matches("0?" + month.getValue()))
                 .findFirst()
                 .orElseThrow(() ->
-                        new DateTimeException("expected a month number or an English month name, but got " + word));
+                        new DateTimeException("expected a month from 1 to 12 or its English name, but got " + word));
     }
 
     private static int hour(MatchResult match) {
@@ -188,8 +188,8 @@ public final class TimeParser {
             return ZoneOffset.of(zone.replaceFirst("^[A-Z]+", "").replaceFirst("^(.)(\\d:)", "$10$2"));
         }
         if (AMBIGUOUS.containsKey(zone)) {
-            throw invalid("has an ambiguous time zone. Replace " + zone + " with an offset such as +01:00, or "
-                    + AMBIGUOUS.get(zone));
+            throw invalid("has an ambiguous time zone. Replace " + zone + " with a UTC offset such as +01:00, or"
+                    + " with the zone that you mean: " + AMBIGUOUS.get(zone));
         }
         for (Map.Entry<String, String> region : ABBREVIATIONS.entrySet()) {
             // The index is 0 for standard time and 1 for summer time, which is also the number of hours to add.

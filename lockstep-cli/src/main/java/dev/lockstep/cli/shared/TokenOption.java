@@ -14,7 +14,7 @@ public final class TokenOption {
             names = "--token-file",
             paramLabel = "FILE",
             description = "File containing the access token that HTTP clients must send. A token is required if"
-                    + " other hosts can reach --listen. Default: the value of LOCKSTEP_TOKEN.",
+                    + " other hosts can reach the --listen address. Default: the value of LOCKSTEP_TOKEN.",
             order = 41)
     private @Nullable Path file;
 

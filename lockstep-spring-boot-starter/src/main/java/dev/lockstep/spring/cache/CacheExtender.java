@@ -131,7 +131,8 @@ final class CacheExtender {
                     features.addCaveat(
                             CacheNames.property(group, pattern),
                             name,
-                            "is not matched by this property. To include it, use "
+                            "is not matched by the name in this property, so the property does not apply."
+                                    + " To configure this cache, use "
                                     + CacheNames.property(group, intended));
                 }
             }
@@ -221,7 +222,8 @@ final class CacheExtender {
                     propertyOf(null, nearPattern),
                     cache.getName(),
                     "all caches matched by " + propertyOf(pattern, null)
-                            + " share one near cache. Use the same name or pattern in both properties");
+                            + " share one near cache, which cannot be configured per cache. Use the same name or"
+                            + " pattern in both properties");
         }
         return new RedisCacheAdapter(cache, features.databaseCache(pattern, definition));
     }

@@ -115,7 +115,8 @@ final class CacheManagerPostProcessor
                 }
             } catch (IllegalStateException e) {
                 log.warn(
-                        "Cache calls will fail during a Redis outage, as they do without Lockstep. {}",
+                        "{}. Until this is fixed, that manager's caches fail during a Redis outage, as they do"
+                                + " without Lockstep",
                         addExtensionFailure(name, e));
                 return bean;
             }
@@ -162,7 +163,8 @@ final class CacheManagerPostProcessor
     private String addExtensionFailure(String manager, IllegalStateException cause) {
         return extensionFailures.computeIfAbsent(
                 manager,
-                any -> "Lockstep cannot extend the cache manager " + manager + ", since " + cause.getMessage());
+                any -> "Lockstep's cache features are disabled for the cache manager '" + manager + "', because "
+                        + cause.getMessage());
     }
 
     /** Finds the Redis cache managers in a bean, by following its fields that hold managers or resolvers. */

@@ -155,8 +155,8 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         Cache redisLayer =
                 layers.stream().filter(RedisCache.class::isInstance).findFirst().orElse(layers.get(0));
         if (names.match(redisLayer.getName(), /* ignoreOptions= */ true) == null) {
-            return "the cache manager renames this cache to " + redisLayer.getName()
-                    + ". Use that name, or a pattern that covers it";
+            return "the cache manager renames this cache to '" + redisLayer.getName()
+                    + "'. In the property, use that name or a pattern that matches it";
         }
 
         if (layers.stream()

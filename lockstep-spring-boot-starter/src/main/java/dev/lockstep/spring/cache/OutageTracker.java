@@ -361,8 +361,8 @@ final class OutageTracker implements AutoCloseable {
                 return;
             }
             log.warn(
-                    "Cannot evict the cache entries that changed while Redis was unavailable, so reads may"
-                            + " return stale values",
+                    "Cannot evict the cache entries that changed while Redis was unavailable, and will not retry."
+                            + " Reads may return stale values until the entries expire or you clear the caches",
                     e);
             outage.end();
         }
@@ -391,7 +391,8 @@ final class OutageTracker implements AutoCloseable {
             if (readTimeout != null && cause instanceof NotDurableException) {
                 if (!unconfirmedLogged.getAndSet(true)) {
                     log.warn(
-                            "Cache writes are not being confirmed by the replicas; continuing without confirmation."
+                            "The Redis replicas did not acknowledge a cache update. Caching continues, but a failover"
+                                    + " may lose such updates and restore stale values."
                                     + " Cause: {}",
                             cause.getMessage());
                 }

@@ -65,7 +65,8 @@ record WriterParts(
                 Delegates.find(writer, RedisConnectionFactory.class, RedisCacheWriter.class, RedisAccessor.class);
         if (factories.size() != 1) {
             throw new IllegalStateException(
-                    subject + " has " + factories.size() + " connection factories in its fields. Expected exactly one");
+                    subject + " has " + factories.size() + " connection factories in its fields. Lockstep supports"
+                            + " only writers that hold exactly one RedisConnectionFactory");
         }
         for (Object template : Delegates.find(writer, RedisTemplate.class, RedisCacheWriter.class)) {
             // Lockstep inspects a custom writer by running it on a stub connection. Such a template would bind the

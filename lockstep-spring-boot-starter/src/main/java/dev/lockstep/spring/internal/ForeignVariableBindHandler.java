@@ -62,7 +62,8 @@ public final class ForeignVariableBindHandler extends AbstractBindHandler {
         if (!ROOT.equals(name)) {
             if (WARNED.add(name)) {
                 log.warn(
-                        "Ignoring the environment variable for {}: that is a property prefix, not a property. If the"
+                        "Ignoring the environment variable that maps to '{}', which is only a prefix of Lockstep's"
+                                + " properties. If the"
                                 + " variable is meant for Lockstep, use the full property name",
                         name);
             }

@@ -279,7 +279,8 @@ class AutoFollowIT {
             TestDatabase.runAt(database, "alter publication lockstep drop table currency");
             start("lockstep.follow.tables=*").close();
             assertThat(String.join("\n", log.lines()))
-                    .contains("follow=auto cannot track some tables in", "add table only public.currency;");
+                    .contains(
+                            "follow=auto cannot track some of the tables listed in", "add table only public.currency;");
 
             TestDatabase.runAt(database, "alter publication lockstep drop table product");
             start().close();

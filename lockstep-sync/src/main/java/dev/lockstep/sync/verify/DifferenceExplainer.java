@@ -132,7 +132,9 @@ final class DifferenceExplainer {
                                 : ", first difference at element " + comparison.firstPosition());
             case "set", "hash", "zset", "stream" ->
                 describeCounts(ELEMENT_NOUN_BY_TYPE.getOrDefault(type, "element"), comparison, isTruncated);
-            default -> "the DUMP payloads of type " + type + " differ, but the values may still be equal";
+            default ->
+                "the DUMP payloads differ, but the values may still be equal; type " + type
+                        + " can be compared only with DUMP";
         };
     }
 

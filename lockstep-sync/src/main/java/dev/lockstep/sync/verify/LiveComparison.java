@@ -184,7 +184,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
 
     private void markDirtyOrAbortScan(int database, List<byte[]> keys) {
         if (dirtyKeys.trackingLostReason() != null) {
-            throw new SyncException("Scan aborted because change tracking was lost");
+            throw new SyncException("The comparison was aborted, because key changes can no longer be tracked");
         }
         keys.forEach(key -> markDirty(database, key));
     }

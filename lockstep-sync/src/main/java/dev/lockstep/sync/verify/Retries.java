@@ -34,7 +34,7 @@ final class Retries {
         if (side.nanoClock().getAsLong() - lastSuccessNanos
                 > side.retryTimeout().toNanos()) {
             throw new SyncException("Cannot read the " + side + ": " + failure + ". Gave up after "
-                    + side.retryTimeout().toSeconds() + " s; run this command again when its servers are reachable");
+                    + side.retryTimeout().toSeconds() + " s; run this command again when the servers are available");
         }
         if (++failures % ATTEMPTS_PER_PAUSE == 0) {
             Thread.sleep(PAUSE_MILLIS);

@@ -79,8 +79,8 @@ public final class Verify {
             throw new IllegalArgumentException("Database numbers must not be negative, but got " + numbers);
         }
         if (!numbers.isEmpty() && (source.database() != 0 || target.database() != 0)) {
-            throw new IllegalArgumentException("Databases are specified both with --databases and in the URIs ("
-                    + source.database() + " and " + target.database() + "); specify them in only one place");
+            throw new IllegalArgumentException("Databases are specified both with --databases and in the URIs (source: "
+                    + source.database() + ", target: " + target.database() + "); specify them in only one place");
         }
         databases = Set.copyOf(numbers);
         return this;
@@ -137,8 +137,8 @@ public final class Verify {
 
     private Verify withMapping(KeyMapping other) {
         if (!settings().databasesOfUris().isEmpty()) {
-            throw new IllegalArgumentException("Keys cannot be mapped when the URIs specify databases ("
-                    + source.database() + " and " + target.database()
+            throw new IllegalArgumentException("Keys cannot be mapped when the URIs specify databases (source: "
+                    + source.database() + ", target: " + target.database()
                     + "); remove the database numbers from the URIs, and use --databases and --map-database");
         }
         mapping = other;

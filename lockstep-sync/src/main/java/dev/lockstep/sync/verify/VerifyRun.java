@@ -461,8 +461,8 @@ final class VerifyRun implements AutoCloseable {
         if (suspect.differsOnlyInDump()) {
             return List.of(new Finding(
                     Kind.VALUE,
-                    "type " + source.type()
-                            + " is compared by its DUMP payload, which differs; the values may still be equal"));
+                    "the DUMP payloads differ, but the values may still be equal; type " + source.type()
+                            + " can be compared only with DUMP"));
         }
         if (suspect.kinds().isEmpty()) {
             return List.of(

@@ -115,7 +115,8 @@ final class HostAddresses {
         }
         if (lookupError == null && !addresses.isEmpty()) {
             LOG.warn(
-                    "DNS lookup of {} failed ({}). Using the last known address, {}; address changes will not be detected",
+                    "DNS lookup of {} failed ({}). Using the last known address, {}."
+                            + " Address changes will not be detected until a lookup succeeds",
                     host,
                     error,
                     format(addresses));

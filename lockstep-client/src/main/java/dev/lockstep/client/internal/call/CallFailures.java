@@ -67,7 +67,7 @@ public final class CallFailures {
         Freshness freshness = call.policy.freshness();
         if (freshness.level() == Freshness.Level.BOUNDED && call.traits.isRead()) {
             return new StaleReadException(call.name() + " did not complete " + when + ": " + reason
-                    + ". Lockstep could not verify that any replica satisfies " + freshness);
+                    + ". No replica was known to be recent enough for " + freshness);
         }
         return new NoPrimaryException(call.name() + " was not sent " + when + ": " + reason
                 + ". The command was not executed and is safe to retry");
@@ -111,7 +111,8 @@ public final class CallFailures {
                 + ", but its backend server did not respond (" + error + ")";
         return call.traits.isRead()
                 ? new RedisCommandTimeoutException(description
-                        + ", although other commands succeed. The command is too slow, or that server is down")
+                        + ", although other commands succeed. Either this command is too slow for the proxy's"
+                        + " timeout, or that backend server is down")
                 : outcomeUnknown(description);
     }
 
@@ -122,7 +123,7 @@ public final class CallFailures {
     }
 
     private static RedisException notRepeated(Call call, String reason) {
-        return unanswered(call, null, "before its connection was lost, and could not be retried: " + reason);
+        return unanswered(call, null, "before its connection was lost. Lockstep could not retry it: " + reason);
     }
 
     private static RedisException unanswered(Call call, @Nullable NodeAddress node, String when) {

@@ -277,17 +277,17 @@ public final class GroupCommit {
                                 : group.requiredReplicas + (group.requiredReplicas == 1 ? " replica " : " replicas "))
                 .append(when);
         text.append(": ")
-                .append(holders.isEmpty() ? "no replica has the write" : "confirmed only by " + joined(holders));
+                .append(holders.isEmpty() ? "no replica confirmed it" : "confirmed only by " + joined(holders));
         if (!lacking.isEmpty()) {
             text.append("; ").append(joined(lacking));
         } else if (holders.isEmpty()) {
-            text.append("; the shard has no replicas that could be promoted");
+            text.append("; the shard has no replicas that could be promoted, and only those count");
         }
         if (!unpromotable.isEmpty()) {
             text.append("; replicas that cannot be promoted do not count: ").append(joined(unpromotable));
         }
-        text.append(". The write may be lost if the primary fails. Restore the replicas, or retry the write if"
-                + " that is safe");
+        text.append(". The write may be lost if the primary fails. Check the replicas, and retry the write only if"
+                + " it is safe to repeat");
         return new NotDurableException(text.toString(), holders, lacking, false);
     }
 

@@ -145,8 +145,8 @@ final class KeyRepair {
                         RepairPolicy.INVALIDATE);
             } else {
                 log.warn(
-                        "Shard {}: cannot delete keys on {} whose latest writes were lost, so they may"
-                                + " hold stale values. Number of keys: {}. Cause: {}",
+                        "Shard {}: the latest writes to some keys were lost, and deleting those keys on {}"
+                                + " failed. They may hold stale values (keys affected: {}). Cause: {}",
                         shard.name(),
                         link,
                         keys.size(),

@@ -28,8 +28,8 @@ final class SettingsCheck {
             new Rule(
                     "repl-diskless-load",
                     "flush-before-load",
-                    "a replica is empty after an interrupted full resync, but still reports its old offset. Change the"
-                            + " setting to disabled or swapdb"),
+                    "a replica is empty after an interrupted full resync, but still reports its old offset, so reads"
+                            + " can miss existing keys. Change the setting to disabled or swapdb"),
             new Rule(
                     "replica-ignore-maxmemory",
                     "no",

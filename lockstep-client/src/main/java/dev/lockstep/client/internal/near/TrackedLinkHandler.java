@@ -161,7 +161,7 @@ final class TrackedLinkHandler implements NodeLink.Handler {
                 return;
             }
         } catch (RuntimeException e) { // a bug, but it must not cause a stale read
-            log.error("Cannot deliver an invalidation; clearing the near cache", e);
+            log.error("Cannot invalidate a near cache entry; clearing the near cache to prevent stale reads", e);
         }
         tracking.invalidateAll();
         nearCaches.onShardInvalidated();

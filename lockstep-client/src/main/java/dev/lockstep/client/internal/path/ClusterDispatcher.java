@@ -95,7 +95,8 @@ public final class ClusterDispatcher {
         }
         KeySpec spec = KeySpec.of(command.getType());
         if (keyPositions.get(keyPositions.size() - 1) + spec.argumentsPerKey() > arguments.size()) {
-            throw new RefusedException(command.getType() + " was not sent: its last key has no value");
+            throw new RefusedException(
+                    command.getType() + " was not sent: wrong number of arguments. The last key has no value");
         }
         // The SplitCommand merges the parts' replies into the original command once all have arrived.
         SplitCommand split = new SplitCommand(command, merger);

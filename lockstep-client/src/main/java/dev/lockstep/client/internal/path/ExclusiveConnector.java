@@ -195,7 +195,7 @@ final class ExclusiveConnector {
         String serverId = shard.primary.verifyServer(handshake.reachedServer());
         if (serverId == null) {
             shard.context.opener.closeLater(handshake);
-            lastFailure = "new connections did not reach the current primary";
+            lastFailure = "new connections reached a server other than the current primary";
             retryIn(WRONG_SERVER_BACKOFF.delayNanos(++wrongServerCount / 2));
         } else {
             complete(new BorrowedLink(new ExclusiveLink(shard, handshake, serverId, loginId), slot, null));

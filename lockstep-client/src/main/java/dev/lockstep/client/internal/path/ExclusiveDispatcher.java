@@ -476,7 +476,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
                         || failure instanceof CancellationException) {
                     linkState.set(LinkState.DIRTY);
                     call.runFence();
-                    close(" was closed because " + call.name() + " ended without a reply");
+                    close(" was closed because an earlier " + call.name() + " received no reply");
                 }
             });
         }

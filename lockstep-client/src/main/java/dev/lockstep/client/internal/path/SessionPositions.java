@@ -154,7 +154,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         shard.primary.trackPositionEagerly();
         core.environment.scheduler().await(resolved, timeout.toNanos());
         String limit = threadLimitRejection.isDone()
-                ? "without exceeding maxWaitingThreads"
+                ? "because too many threads were waiting (maxWaitingThreads)"
                 : "within " + timeout.toMillis() + " ms";
         threadLimitRejection.cancel(false);
         if (mark.position() == null && !shard.history.lacksReplicationInfo()) {

@@ -71,7 +71,8 @@ public final class ViewConnection implements Dispatcher {
         if (on && shared) {
             throw new UnsupportedOperationException(
                     "setAutoFlushCommands(false) is not allowed on a shared connection: it would put the calls"
-                            + " of all threads into one pipeline. Call it on a View.connection(), or use View.batch");
+                            + " of all threads into one pipeline. Use your own connection from View.connection(),"
+                            + " or use View.batch");
         }
         pipelined = on;
     }

@@ -30,7 +30,8 @@ final class HoldReason {
         }
         String subject = "the primary of " + name + " (" + primary + ")";
         if (isolated) {
-            return subject + " may have been cut off from its sentinels and replicas, and holdWhenIsolated is set";
+            return subject + " may have been cut off from its sentinels and replicas."
+                    + " With holdWhenIsolated set, Lockstep sends no commands to such a primary";
         }
         return switch (state) {
             case OPEN -> subject + " was busy";

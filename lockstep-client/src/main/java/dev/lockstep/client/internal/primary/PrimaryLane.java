@@ -289,7 +289,7 @@ public final class PrimaryLane {
                 transition(target.isolated ? Event.PREPARED_ISOLATED : Event.PREPARED, primary.link());
             }
         } catch (Throwable e) { // a bug, but it must not leave the lane without a primary for ever
-            log.error("Cannot switch to the connection to the new primary {}", primary.link(), e);
+            log.error("Cannot start using the new primary {}; reconnecting", primary.link(), e);
             primary.link().close();
         }
     }

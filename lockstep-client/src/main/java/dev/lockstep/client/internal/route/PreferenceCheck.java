@@ -38,7 +38,7 @@ public final class PreferenceCheck {
                             + " preferReplicas (with Spring Boot, read-from or lockstep.prefer-replicas): a subnet or"
                             + " regex must match a replica's host, and a zone must match its availability-zone setting"
                             + " (Valkey only)",
-                    replicas);
+                    String.join(", ", replicas.stream().map(String::valueOf).toList()));
         }
     }
 }

@@ -164,8 +164,7 @@ final class SlotHandoff implements CallDestination {
 
     @Override
     public String waitReason() {
-        return "slot " + slot + " was unavailable (last routing change: " + reason + ")"
-                + routes.environment.discoveryErrorSuffix();
+        return "hash slot " + slot + " was unavailable (" + reason + ")" + routes.environment.discoveryErrorSuffix();
     }
 
     synchronized void removeCompleted() {

@@ -176,7 +176,7 @@ final class SlotRoutes {
 
     /** Returns the new handoff; null if the slot is already there, or an existing handoff now leads there. */
     private @Nullable SlotHandoff assign(int slot, @Nullable ShardRoute to) {
-        String reason = to == null ? "no longer served by any shard" : "now served by shard " + to.name();
+        String reason = to == null ? "no longer served by any shard" : "being rerouted to shard " + to.name();
         for (CallDestination entry = destination(slot); entry != to; entry = destination(slot)) {
             if (entry instanceof SlotHandoff handoff) {
                 if (handoff.setTarget(to, reason)) {
@@ -239,7 +239,7 @@ final class SlotRoutes {
             scheduler.schedule(OWNER_LOOKUP_DELAY_NANOS, () -> {
                 ShardRoute owner = topologyOwner(handoff.slot);
                 if (owner != null && !handoff.hasTarget()) {
-                    handoff.setTarget(owner, "owner found in the cluster topology");
+                    handoff.setTarget(owner, "being rerouted to shard " + owner.name());
                 } else {
                     resolveTargetLater(handoff);
                 }

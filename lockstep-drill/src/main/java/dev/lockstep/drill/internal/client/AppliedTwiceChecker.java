@@ -55,7 +55,8 @@ final class AppliedTwiceChecker implements Checker {
                 violations.add(new Violation(
                         Anomaly.APPLIED_TWICE,
                         pushTimeNanos(history, key, element),
-                        "Element " + element + " was pushed once but appears more than once in " + key.name()));
+                        "Element " + element + " was pushed once but appears more than once in list '" + key.name()
+                                + "'"));
             }
         }
     }
@@ -93,7 +94,7 @@ final class AppliedTwiceChecker implements Checker {
             checkSurplus(
                     finalValue,
                     lastReturnNanos,
-                    "After the last call, " + key.name() + " was " + finalValue,
+                    "At the end of the drill, counter '" + key.name() + "' was " + finalValue,
                     violations);
         }
 

@@ -110,7 +110,7 @@ final class AvailabilityChecker {
                 "A read " + read.description() + " started at " + Formats.timestamp(read.invokedNanos()) + " and "
                         + outcome + (read.failure() == null ? "" : " at ")
                         + Formats.timestamp(read.returnedNanos())
-                        + ", although every replica was recent enough and served "
+                        + ". A replica should have served it: every replica was sufficiently up to date and responded to "
                         + Formats.count(checkCount, "later read"));
     }
 }

@@ -65,7 +65,8 @@ public final class ClientExecution implements AutoCloseable {
             throws InterruptedException {
         if (!clients.equals(InProcessClients.DEFAULT_CLIENTS)
                 && Schedule.of(settings).pausesApplication()) {
-            throw new IllegalArgumentException("The fault pause-app supports only the built-in clients");
+            throw new IllegalArgumentException(
+                    "Fault 'pause-app' cannot be used with custom clients. Remove the fault, or use the built-in clients");
         }
         listener.onPhase("starting servers");
         try (ClientExecution execution = new ClientExecution(settings, clients, listener)) {

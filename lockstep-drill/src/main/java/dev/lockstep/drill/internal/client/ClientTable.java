@@ -128,8 +128,8 @@ public final class ClientTable {
                 .forEach((promise, reason) ->
                         sentences.add("Not checked: " + promise.description() + ", because " + reason));
         if (client.notJudged().containsKey(Promise.LOSSES_REPORTED)) {
-            sentences.add(
-                    "Writes lost in a failover are not counted under \"" + Anomaly.LOSS_NOT_REPORTED.title() + "\"");
+            sentences.add("This client cannot report writes lost in a failover, so they are not counted under \""
+                    + Anomaly.LOSS_NOT_REPORTED.title() + "\"");
         }
         return sentences;
     }

@@ -146,15 +146,15 @@ final class LockstepAdapter implements ClientAdapter {
         }
         return List.of(
                 timeout,
-                "if a failover loses data that a session has seen, the application is notified; in 1 of 4 sessions,"
-                        + " the next read also fails (OnRollback.FAIL)",
-                "every 200th call serializes its session to a token and resumes from it",
+                "sessions are configured to notify the application if a failover loses data they have seen;"
+                        + " a quarter of them use OnRollback.FAIL, which additionally throws on the next read",
+                "to test session handover, sessions are periodically exported as a token and restored from it",
                 usesDurableWrites()
-                        ? "1 in 50 calls is a write with durability " + ALL_REPLICAS + ", and 1 in 50 is a write with"
-                                + " durability " + ONE_REPLICA
+                        ? "2% of calls are writes that wait for all replicas, and 2% are writes that wait for one replica"
+                                + " (replication timeout " + Formats.duration(REPLICATION_TIMEOUT) + ")"
                         : "writes do not wait for replicas",
-                "every 10th read uses a near cache of " + NEAR_CACHE_ENTRIES + " entries, which serves hits for up"
-                        + " to " + Formats.duration(NEAR_CACHE_LEASE) + " after the last reply from the primary");
+                "every 10th read uses a near cache of " + NEAR_CACHE_ENTRIES + " entries; the cache is bypassed if"
+                        + " the primary has not responded for " + Formats.duration(NEAR_CACHE_LEASE));
     }
 
     /**

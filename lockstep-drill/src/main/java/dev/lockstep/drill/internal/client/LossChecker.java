@@ -58,8 +58,9 @@ final class LossChecker implements Checker {
                     confirmedLosses.add(new Violation(
                             Anomaly.CONFIRMED_WRITE_LOST,
                             write.returnedNanos(),
-                            "Element " + write.value() + " was confirmed by " + confirmedBy + " at "
-                                    + Formats.timestamp(write.returnedNanos()) + " but is missing from " + key.name()));
+                            "RPUSH of element " + write.value() + " was confirmed by " + confirmedBy + " at "
+                                    + Formats.timestamp(write.returnedNanos()) + ", but the element is missing from"
+                                    + " list '" + key.name() + "'"));
                 }
             }
             long reportedCount = history.reportedLossCount(key);

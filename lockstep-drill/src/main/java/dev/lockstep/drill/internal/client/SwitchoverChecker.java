@@ -84,8 +84,11 @@ final class SwitchoverChecker implements Checker {
         return new Violation(
                 Anomaly.LOST_IN_SWITCHOVER,
                 append.returnedNanos(),
-                "Element " + append.value() + " was acknowledged at " + Formats.timestamp(append.returnedNanos())
-                        + " during the switchover to " + switchover.target() + ", but is missing from " + key.name());
+                "RPUSH of element " + append.value() + " was acknowledged at "
+                        + Formats.timestamp(append.returnedNanos())
+                        + " during the switchover to " + switchover.target()
+                        + ", but the element is missing from list '"
+                        + key.name() + "'");
     }
 
     private boolean overlapsNoOtherFault(FaultWindow switchover) {

@@ -183,8 +183,8 @@ final class CopyChecks {
         listsByElement.keySet().stream()
                 .filter(element -> !required.contains(element) && !optional.contains(element))
                 .sorted()
-                .forEach(element ->
-                        violations.add(element + " was never pushed but appears in " + listsByElement.get(element)));
+                .forEach(element -> violations.add(
+                        element + " was never pushed but appears in " + describeLists(listsByElement.get(element))));
         return violations;
     }
 
@@ -196,9 +196,15 @@ final class CopyChecks {
     private static List<String> describeDuplicates(Map<String, List<String>> listsByElement) {
         return listsByElement.entrySet().stream()
                 .filter(entry -> entry.getValue().size() > 1)
-                .map(entry -> entry.getKey() + " was pushed once but appears in " + entry.getValue())
+                .map(entry -> entry.getKey() + " was pushed once but appears "
+                        + entry.getValue().size() + " times in " + describeLists(entry.getValue()))
                 .sorted()
                 .toList();
+    }
+
+    private static String describeLists(List<String> keys) {
+        List<String> names = keys.stream().distinct().sorted().toList();
+        return (names.size() == 1 ? "target list '" : "target lists '") + String.join("', '", names) + "'";
     }
 
     private static Map<String, List<String>> listsByElement(Map<String, KeyContent> target) {

@@ -109,8 +109,8 @@ final class CopyCutOver {
                     EXIT_TIMEOUT);
             exits.stream()
                     .filter(CompletableFuture::isDone)
-                    .forEach(exit -> violations.add(
-                            "the sync process exited with: " + exit.join().lastOutput()));
+                    .forEach(exit -> violations.add("the sync process exited during the failed cut-over. Last output: "
+                            + exit.join().lastOutput()));
         }
         verifier.add(CopyChecks.finding("faults of the cut-over by order", 1, violations));
         source.side().removeLatency();
@@ -147,12 +147,17 @@ final class CopyCutOver {
         try {
             OrderedCutOver result = requestTask.get(CUT_OVER_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
             if (!result.cutOver().done()) {
-                violations.add("the verification during the cut-over returned "
-                        + result.verification().verdict() + ": "
-                        + result.verification().differences().stream()
-                                .limit(3)
-                                .map(difference -> difference.key() + " " + difference.findings())
-                                .toList());
+                List<String> keys = result.verification().differences().stream()
+                        .limit(3)
+                        .map(difference -> ". Key '" + difference.key() + "' differs: "
+                                + String.join(
+                                        "; ",
+                                        difference.findings().stream()
+                                                .map(finding -> finding.text())
+                                                .toList()))
+                        .toList();
+                violations.add("the cut-over failed because verification of the target returned "
+                        + result.verification().verdict() + String.join("", keys));
             }
             return result;
         } catch (ExecutionException e) {

@@ -316,7 +316,7 @@ public final class CopyExecution implements AutoCloseable {
             rate = WriteRate.perSecond(samples, lengthNanos);
         }
         if (rate < MIN_RATE_FRACTION * settings.rate()) {
-            verifier.markInconclusive("the source accepted only " + rate + " of " + settings.rate()
+            verifier.markInconclusive("the source accepted only " + rate + " of the requested " + settings.rate()
                     + " writes per second; use a less busy machine or a lower --rate");
         }
     }
@@ -328,8 +328,8 @@ public final class CopyExecution implements AutoCloseable {
             // After a slot has moved to another member's shard, two members follow that shard, so the members' total
             // exceeds the shard count.
             if (lastState.shards() <= source.side().shards()) {
-                verifier.markInconclusive(
-                        "no slot was migrated between shards that are handled by different sync processes");
+                verifier.markInconclusive("the drill could not test moving a slot from one sync process to another,"
+                        + " because no such slot migration occurred");
             }
         }
     }

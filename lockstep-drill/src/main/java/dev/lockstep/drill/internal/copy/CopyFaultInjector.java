@@ -120,11 +120,11 @@ final class CopyFaultInjector {
         waiter.await(
                 () -> source.side().isHealthy(),
                 RECOVERY_TIMEOUT,
-                "the source has recovered from " + planned.fault().id());
+                "the source has recovered from the fault '" + planned.fault().id() + "'");
         waiter.await(
                 target::isHealthy,
                 RECOVERY_TIMEOUT,
-                "the target has recovered from " + planned.fault().id());
+                "the target has recovered from the fault '" + planned.fault().id() + "'");
         return new CopyResult.Struck(
                 planned.fault(),
                 victim + (planned.alsoKillsCopier() ? ", and the copier" : ""),

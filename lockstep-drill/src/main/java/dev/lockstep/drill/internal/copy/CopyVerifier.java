@@ -127,8 +127,8 @@ final class CopyVerifier {
     void addMonitorFinding(Judged finding) {
         add(finding);
         if (finding.judged() < MIN_SAMPLE_SIZE) {
-            markInconclusive("too few values were read from the target during the sync: " + finding.judged() + ", but "
-                    + MIN_SAMPLE_SIZE + " are required");
+            markInconclusive("the drill read only " + Formats.count(finding.judged(), "value")
+                    + " from the target during the sync; a verdict requires at least " + MIN_SAMPLE_SIZE);
         }
     }
 
@@ -152,8 +152,9 @@ final class CopyVerifier {
                     CopyChecks.limitEvidence(evidence)));
             // Unsettled keys kept changing, so they could not be compared.
             if (result.unsettled() > 0) {
-                markInconclusive("lockstep verify was inconclusive for " + Formats.count(result.unsettled(), "key")
-                        + ", such as " + result.unsettledKeys().get(0));
+                markInconclusive("lockstep verify could not compare " + Formats.count(result.unsettled(), "key")
+                        + ", including '" + result.unsettledKeys().get(0).key()
+                        + "'. This can happen when a key keeps changing");
             }
             inconclusiveReasons.addAll(result.doubts());
         } catch (TopologyException | SyncException e) {
@@ -173,8 +174,8 @@ final class CopyVerifier {
             return new Verdict(Verdict.Kind.INVALID, invalidReasons);
         }
         if (source.acknowledgedCount() < MIN_SAMPLE_SIZE) {
-            markInconclusive("too few writes were acknowledged: " + source.acknowledgedCount() + ", but "
-                    + MIN_SAMPLE_SIZE + " are required");
+            markInconclusive("the source acknowledged only " + Formats.count(source.acknowledgedCount(), "write")
+                    + "; a verdict requires at least " + MIN_SAMPLE_SIZE);
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

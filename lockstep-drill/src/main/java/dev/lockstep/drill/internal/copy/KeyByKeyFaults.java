@@ -97,7 +97,7 @@ final class KeyByKeyFaults {
     private void expectInTarget(String command, BooleanSupplier isApplied) throws InterruptedException {
         checkedCount++;
         if (!waiter.tryAwait(isApplied, TIMEOUT)) {
-            missed.add("the target did not reflect " + command + " within " + Formats.duration(TIMEOUT));
+            missed.add(command + " on the source did not reach the target within " + Formats.duration(TIMEOUT));
         }
     }
 

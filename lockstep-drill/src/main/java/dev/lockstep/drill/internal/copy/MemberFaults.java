@@ -98,8 +98,8 @@ final class MemberFaults {
         supersededCount.incrementAndGet();
         // The resumed process must exit, and report that it was replaced, unless it had not yet begun to copy.
         if (!waiter.tryAwait(supersededExit::isDone, TIMEOUT)) {
-            violations.add(
-                    processName(planned) + " was still running " + Formats.duration(TIMEOUT) + " after it was resumed");
+            violations.add(processName(planned) + " was replaced while paused, but did not exit within "
+                    + Formats.duration(TIMEOUT) + " of resuming");
         } else if (supersededExit.join().hadStartedCopying()
                 && !supersededExit.join().lastOutput().contains("no longer copies")) {
             violations.add(processName(planned) + " exited with: "

@@ -294,8 +294,8 @@ final class CacheRun {
     void drain() throws InterruptedException {
         Waiter waiter = new Waiter(nanoClock);
         if (!waiter.tryAwait(() -> threads.stream().noneMatch(Thread::isAlive), CALL_TIMEOUT)) {
-            inconclusiveReason =
-                    "A call was still running " + Formats.duration(CALL_TIMEOUT) + " after the drill ended";
+            inconclusiveReason = "The results are incomplete, because a read or write was still running "
+                    + Formats.duration(CALL_TIMEOUT) + " after the workload ended";
             threads.forEach(Thread::interrupt);
         }
         cache.drain();
@@ -303,8 +303,8 @@ final class CacheRun {
             boolean replied = waiter.tryAwait(probe::sendHeartbeat, CALL_TIMEOUT);
             invalidationGaps.addAll(probe.gaps());
             if (!replied) {
-                inconclusiveReason =
-                        "Application process " + pod + " received no reply from Redis at the end of the drill";
+                inconclusiveReason = "Cannot check whether a failover lost cache invalidations: application process "
+                        + pod + " received no reply from Redis at the end of the drill";
                 invalidationGaps.add(new InvalidationGap(
                         0, CacheHistory.NEVER)); // without a reply, it is unknown what a failover has lost
             }
@@ -328,7 +328,8 @@ final class CacheRun {
         if (inconclusiveReason == null
                 && !readers.isEmpty()
                 && finalReader.reads().size() < ItemTable.ROW_COUNT) {
-            inconclusiveReason = "Application process " + pod + " could not read all rows at the end of the drill";
+            inconclusiveReason = "The final check for stale cache entries is incomplete, because application process "
+                    + pod + " could not read all rows";
         }
         return new PodHistory(
                 readers.stream().flatMap(reader -> reader.reads().stream()).toList(),

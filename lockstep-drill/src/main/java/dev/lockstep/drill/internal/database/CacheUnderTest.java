@@ -65,7 +65,7 @@ record CacheUnderTest(
     static final CacheUnderTest FOLLOWED = judged(
             "followed",
             Promise.AFTER_BOUND,
-            settings("writers do not invalidate the cache", LogFollowingAdapter::spec),
+            settings("invalidated from the database's change log, not by writers", LogFollowingAdapter::spec),
             LogFollowingAdapter::connect);
 
     private static CacheUnderTest judged(
@@ -93,12 +93,12 @@ record CacheUnderTest(
                 judged(
                         NEVER_OLDER,
                         Promise.SINCE_COMMIT,
-                        settings("Changes.beforeCommit(…) before the commit", Agreement.NEVER_OLDER),
+                        settings("writers call Changes.beforeCommit(…) before each commit", Agreement.NEVER_OLDER),
                         setup -> ReadThroughAdapter.connect(setup, Agreement.NEVER_OLDER)),
                 judged(
                         SOON_EQUAL,
                         Promise.SINCE_NOTIFIED,
-                        settings("Changes.afterCommit() after the commit", Agreement.SOON_EQUAL),
+                        settings("writers call Changes.afterCommit() after each commit", Agreement.SOON_EQUAL),
                         setup -> ReadThroughAdapter.connect(setup, Agreement.SOON_EQUAL)),
                 control(
                         EVICT,

@@ -320,9 +320,10 @@ public final class DatabaseExecution implements AutoCloseable {
         serverDescription.add(1, databaseVersion);
         serverDescription.add("the database has a replica with 2 s of replication lag");
         if (hasOlderRelease) {
-            serverDescription.add(
-                    "simulated rolling upgrade: " + settings.database().olderRelease()
-                            + " created the tables and runs in application process " + Pods.OLDER_RELEASE_POD);
+            serverDescription.add("simulated rolling upgrade: application process " + Pods.OLDER_RELEASE_POD
+                    + " runs the older Lockstep version in "
+                    + settings.database().olderRelease()
+                    + ", which also created Lockstep's database tables");
         }
         return new DatabaseResult(
                 settings,

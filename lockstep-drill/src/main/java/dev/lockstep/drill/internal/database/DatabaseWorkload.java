@@ -68,7 +68,7 @@ final class DatabaseWorkload {
     static List<String> description() {
         return List.of(
                 ItemTable.ROW_COUNT + " rows per cache; half of all reads and writes go to " + HOT_ROWS + " hot rows",
-                PODS + " application processes (JVMs); per process and cache: 1 Redis client, " + READERS
+                PODS + " application processes (JVMs); for every cache, each has 1 Redis client, " + READERS
                         + " reader threads, " + WRITERS + " writer threads and a HikariCP pool of " + CONNECTIONS
                         + " connections",
                 "as a baseline, the write workload also runs without a cache; all writers retry failed transactions",
@@ -76,16 +76,16 @@ final class DatabaseWorkload {
                         + " rows at once",
                 "while one application process is partitioned from Redis, the other stops writing and reads at "
                         + READ_BURST_FACTOR + " times its normal rate",
-                TRANSACTIONS_PER_SECOND
-                        + " transaction per second per writer, taking up to 8 ms (1 in 20 up to 150 ms);"
-                        + " 1 in 5 transactions updates several rows, 1 in 50 updates " + LARGE_TRANSACTION_ROWS
-                        + " rows, and 1 in 50 clears the whole cache",
-                "1 in 5 commits is delayed by up to 8 ms; in 1 of 25 transactions the writer loses its connection"
-                        + " before the commit, and in 1 of 25 it crashes right after the commit",
-                "database queries on a cache miss are delayed at random: 1 in 20 by up to 30 ms, and 1 in "
+                "each writer runs " + TRANSACTIONS_PER_SECOND
+                        + " transaction per second and keeps it open for up to 8 ms, or up to 150 ms in 5% of cases;"
+                        + " 20% of transactions update several rows, 2% update " + LARGE_TRANSACTION_ROWS
+                        + " rows, and 2% clear the whole cache",
+                "the drill delays 1 in 5 commits by up to 8 ms, simulates a lost connection before 1 in 25 commits,"
+                        + " and simulates a writer crash right after 1 in 25 commits",
+                "to simulate slow queries, the drill delays 1 in 20 cache misses by up to 30 ms, and 1 in "
                         + LOADS_PER_SLOW_LOAD
                         + " by 1.1 to 2 s",
-                DELETIONS_PER_SECOND + " keys per second are deleted by another client",
+                "the drill deletes " + DELETIONS_PER_SECOND + " keys per second from each cache, directly in Redis",
                 "the workload continues for " + STEADY_STATE_DURATION.toSeconds()
                         + " s after the last fault; the figures \"without faults\" cover that period");
     }

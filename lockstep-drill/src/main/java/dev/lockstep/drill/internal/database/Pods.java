@@ -237,8 +237,8 @@ final class Pods implements AutoCloseable {
         }
         long minHits = status(cache).mapToLong(pod -> pod.counts().hits()).min().orElse(0);
         if (minHits < MIN_HITS_PER_POD) {
-            return "Too few cache hits in one application process: " + minHits + ", but " + MIN_HITS_PER_POD
-                    + " are required";
+            return "An application process had only " + minHits + (minHits == 1 ? " cache hit" : " cache hits")
+                    + "; a verdict requires at least " + MIN_HITS_PER_POD + " in each process";
         }
         CacheAdapter.Counts counts = counts(cache);
         if (!caches.get(cache).isControl() && (counts.nearHits() == 0 || counts.refreshes() == 0)) {

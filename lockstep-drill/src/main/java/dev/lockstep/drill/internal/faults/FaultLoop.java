@@ -126,7 +126,8 @@ public final class FaultLoop {
                     && !fault.needsMoreCalls
                     && !poller.isHealthy()) {
                 abort("The deployment had not recovered " + Formats.timestamp(nowNanos - fault.healedNanos)
-                        + " after the fault \"" + describe(fault) + "\" ended: " + poller.unhealthyReason());
+                        + " after the fault \"" + describe(fault) + "\" ended. Last state: "
+                        + poller.unhealthyReason());
             }
             anyCanSettle |= canSettle(fault, nowNanos);
         }
@@ -167,9 +168,10 @@ public final class FaultLoop {
             // Time spent waiting for calls does not count toward the timeout, so it restarts the timer.
             blockedSinceNanos = blockedSinceNanos < 0 || awaitsCalls ? nowNanos : blockedSinceNanos;
             if (nowNanos > blockedSinceNanos + TIMEOUT_NANOS) {
-                abort("Cannot inject the fault " + step.fault().kind().id()
-                        + ", because the deployment was still unhealthy after "
-                        + Formats.timestamp(nowNanos - blockedSinceNanos) + ": " + poller.unhealthyReason());
+                abort("Cannot inject the fault \"" + step.fault().kind().id()
+                        + "\", because the deployment was still unhealthy after "
+                        + Formats.timestamp(nowNanos - blockedSinceNanos) + ". Last state: "
+                        + poller.unhealthyReason());
             }
             return;
         }

@@ -46,7 +46,7 @@ final class FaultRun {
             run.healAction = fault.definition().action().inject(run);
         } else {
             run.backgroundTask = CompletableFuture.failedFuture(
-                    new IllegalStateException("No running server has the role that this fault targets"));
+                    new IllegalStateException("The drill found no running server to apply it to"));
         }
         return run;
     }

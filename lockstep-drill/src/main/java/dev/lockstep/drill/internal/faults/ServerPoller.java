@@ -199,7 +199,8 @@ public final class ServerPoller implements AutoCloseable {
         ClusterView view = clusterViews.get(node);
         return view == null
                 ? node
-                : node + " (" + view.nodeCount() + " nodes, slot owners on ports " + view.ownerPorts()
+                : node + " (reports " + view.nodeCount() + (view.nodeCount() == 1 ? " node" : " nodes")
+                        + ", ports of primaries with slots: " + view.ownerPorts()
                         + (view.problems().isEmpty() ? "" : ", " + view.problems()) + ")";
     }
 

@@ -105,7 +105,7 @@ class CopyChecksTest {
         assertThat(CopyChecks.wrongElements(Set.of("e1", "e2", "e3", "e4"), Set.of(), SOURCE))
                 .containsExactly("e4 was pushed but is not in any list in the target");
         assertThat(CopyChecks.wrongElements(Set.of("e1", "e2"), Set.of(), SOURCE))
-                .containsExactly("e3 was never pushed but appears in [list:2]");
+                .containsExactly("e3 was never pushed but appears in target list 'list:2'");
         Map<String, KeyContent> doubled = with("list:2", new KeyContent("list", -1, List.of("e3", "e2")));
         assertThat(CopyChecks.duplicateElements(SOURCE)).isEmpty();
         assertThat(CopyChecks.duplicateElements(doubled))

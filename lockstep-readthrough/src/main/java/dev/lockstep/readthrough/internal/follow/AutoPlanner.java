@@ -125,7 +125,7 @@ final class AutoPlanner implements Planner {
             String tables = plan.describe(argumentCount, tokens);
             String bounded = "uses a short TTL"
                     + (problem == null
-                            ? " because another process cannot track the loader's queries"
+                            ? " because another process could not determine which tables the loader reads"
                             : " because the" + " loader " + problem);
             if (!plan.terms().contains(Term.of(Dependency.BOUND))) {
                 return "follows " + tables;

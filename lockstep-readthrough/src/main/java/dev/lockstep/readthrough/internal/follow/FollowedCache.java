@@ -200,7 +200,8 @@ public final class FollowedCache {
         if (cause != ClearCause.TABLE && (count == 1 || cause == ClearCause.NO_PROOF || cause == ClearCause.DDL)) {
             String reason = switch (cause) {
                 case TRUNCATE -> "a table was truncated (" + detail + ")";
-                case CASCADE -> "a foreign key may have cascaded a change in " + detail + " to cached rows";
+                case CASCADE ->
+                    "a change to " + detail + " may have affected cached rows through a cascading foreign key";
                 default -> detail;
             };
             log.info("Cleared the cache '{}' to prevent stale reads: {}", name(), reason);
@@ -220,8 +221,8 @@ public final class FollowedCache {
         isFollower = false;
         if (failure != null && !failure.equals(lastFailure)) {
             log.warn(
-                    "This process cannot follow the database change log for the cache '{}'. Unless another process"
-                            + " does, cached values expire after {} ms. {}",
+                    "This process cannot follow the database change log for the cache '{}'. While no process"
+                            + " reads the log, cached values expire after {} ms. Cause: {}",
                     name(),
                     bound.toMillis(),
                     failure);

@@ -226,7 +226,7 @@ final class Follower {
                     .anyMatch(heartbeat -> nanoClock.getAsLong() - heartbeat.startNanos > heartbeatTimeoutNanos)) {
                 throw new SQLException("The change log follower is lagging by more than "
                         + TimeUnit.NANOSECONDS.toSeconds(heartbeatTimeoutNanos) + " s, or is receiving no events from"
-                        + " the database");
+                        + " the database. Reconnecting");
             }
         }
     }
@@ -242,8 +242,8 @@ final class Follower {
         ChangeLog.GateReply gateReply = changeLog.writeHeartbeat(token);
         if (!gateReply.server().equals(dependencies.gate().primaryServer())) {
             throw new SQLException("The change log follower is connected to a different database (" + gateReply.server()
-                    + ") than the cache. This is temporary after a restart or a switchover; otherwise check"
-                    + " lockstep.follow.url or CachedDatabase.followAs");
+                    + ") than the cache uses; retrying. This is expected briefly after a database restart or"
+                    + " switchover. If it persists, check the URL in lockstep.follow.url or CachedDatabase.followAs");
         }
         GateState gate = GateState.parse(GateTable.stripServerTag(gateReply.state()));
         Map<EpochKey, Long> redisTimesMillis = new HashMap<>();

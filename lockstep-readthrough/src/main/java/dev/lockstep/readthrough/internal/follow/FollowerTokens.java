@@ -234,8 +234,8 @@ public final class FollowerTokens implements Tokens {
         for (KeyRule rule : table.rules) {
             if (applies.test(rule)) {
                 warnings.warnOnce(
-                        "The cache '{}' has keys under the prefix {} that do not match the follow rule {}. Any change"
-                                + " to the rule's table evicts all of these keys, which lowers the hit rate",
+                        "The cache '{}' has keys under the prefix '{}' that the follow rule {} cannot map to a row. Any"
+                                + " change to the rule's table evicts all of these keys, which lowers the hit rate",
                         root,
                         prefix,
                         rule.text);

@@ -30,8 +30,8 @@ final class LoadReads {
     private static final int UUID_BYTES = 16;
 
     private static final String SEE_RULES =
-            ". Lockstep cannot track changes for such SQL: rewrite it, or list its tables in follow rules instead of"
-                    + " using follow=auto";
+            ". Lockstep cannot determine which tables this SQL depends on. Rewrite the SQL, or replace follow=auto with"
+                    + " follow rules that list the tables";
 
     /**
      * One read of a table.

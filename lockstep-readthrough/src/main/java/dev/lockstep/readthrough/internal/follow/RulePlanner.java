@@ -189,8 +189,9 @@ final class RulePlanner implements Planner {
                             assumed.get(0).text(),
                             "reads rows not covered by the follow rule "
                                     + assumed.get(0).text()
-                                    + ", so any change to that table evicts all values loaded this way. Use"
-                                    + " follow=auto, or filter the query by the rule's columns");
+                                    + ". Any change to the rule's table therefore evicts all values that this query"
+                                    + " loaded, which lowers the hit rate. Use follow=auto, or filter the query by the"
+                                    + " rule's columns");
                 }
                 if (chosen.isEmpty() && isComplete && matchOf(fitting, table.get(0), executions) == KeyMatch.CONFIRMS) {
                     chosen = fitting;

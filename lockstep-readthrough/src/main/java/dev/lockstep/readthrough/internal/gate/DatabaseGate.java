@@ -361,8 +361,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             }
             if (nanoClock.getAsLong() - deadlineNanos > 0) {
                 throw new SQLTransientException(
-                        "Cannot update the cache state in the table lockstep_gate: its row is locked by an open"
-                                + " transaction. Roll back and retry");
+                        "Cannot update the cache state in the table lockstep_gate: timed out because its row is"
+                                + " locked by an open transaction. Roll back your transaction and retry");
             }
             LockSupport.parkNanos(FAST_POLL_NANOS); // others use the connection meanwhile
         }
@@ -528,8 +528,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                 update(snapshot -> leases.releaseAll(snapshot.state()));
             } catch (SQLException | RuntimeException e) {
                 log.debug(
-                        "Cannot unregister this process's near caches; transactions will keep waiting briefly for them"
-                                + " on each eviction",
+                        "Cannot unregister this process's near caches during shutdown. Transactions in other processes"
+                                + " will still be delayed briefly on each eviction, as if these near caches were in use",
                         e); // until the cache is made again
             }
         }

@@ -106,9 +106,10 @@ public final class MultiSchemaGate implements Gate {
                 return lockIds; // no writer on this server can hold them
             }
             warnings.warnOnce(
-                    "The cache '{}' is bypassed to avoid stale values: another application (schema {}) shares it, and"
-                            + " Lockstep cannot check whether that application has uncommitted writes. Cause: {} If"
-                            + " that application no longer runs, delete the key lockstep:cache:{}:schemas in Redis",
+                    "The cache '{}' is bypassed to avoid stale values. Another application (schema {}) shares the cache,"
+                            + " and Lockstep cannot check that application for uncommitted writes. Cause: {} If that"
+                            + " application no longer runs, delete the Redis key lockstep:cache:{}:schemas, which lists"
+                            + " the schemas that share the cache",
                     keyspace,
                     schema,
                     SqlErrors.oneLineMessage(e),

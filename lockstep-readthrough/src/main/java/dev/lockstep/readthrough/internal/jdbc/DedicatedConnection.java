@@ -93,7 +93,8 @@ public final class DedicatedConnection implements AutoCloseable {
                 throw closed
                         ? new SQLException("The CachedDatabase is closed")
                         : new SQLTransientConnectionException(
-                                "The cache's dedicated database connection was lost and is reconnecting. Roll back and retry");
+                                "Lockstep lost its own connection to the database and is reconnecting. Roll back your"
+                                        + " transaction and retry");
             }
             return work.run(current);
         } catch (DatabaseException e) {
@@ -119,7 +120,8 @@ public final class DedicatedConnection implements AutoCloseable {
                         return;
                     }
                     throw new SQLTransientConnectionException(
-                            "The database is not responding on the cache's dedicated connection. Roll back and retry");
+                            "The database is not responding on Lockstep's own connection. Roll back your transaction and"
+                                    + " retry");
                 } catch (InterruptedException e) {
                     interrupted = true;
                 }

@@ -210,7 +210,8 @@ final class BinlogEventHandler {
                         cache,
                         ClearCause.NO_KEYS,
                         table.getDatabase() + "." + table.getTable()
-                                + " is a new table, or the change log user has no access to it");
+                                + " changed, but is not tracked yet. The table is new, or the database user that"
+                                + " reads the binlog has no access to it");
             }
         });
     }

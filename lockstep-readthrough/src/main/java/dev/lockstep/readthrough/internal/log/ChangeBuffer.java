@@ -95,7 +95,8 @@ public final class ChangeBuffer {
             batch.transactionIds.add(currentTransactionId);
         } else {
             fail(new SQLException(
-                    "The change log follower is lagging by more than " + MAX_TRANSACTIONS + " transactions"));
+                    "The change log follower disconnected from the database because it was lagging by more than "
+                            + MAX_TRANSACTIONS + " transactions"));
         }
         notifyAll();
     }

@@ -105,8 +105,8 @@ final class MysqlLog implements ChangeLog {
                 .forEach((setting, value) -> {
                     if (hasSetting(setting, value)) {
                         warnings.accept(setting + " is " + value
-                                + ", so the binlog omits the keys of some changes. Each such change clears the whole"
-                                + " cache");
+                                + ", so the binlog omits the key columns of some changed rows. For each such row,"
+                                + " Lockstep clears the whole cache, which lowers the hit rate");
                     }
                 });
         return new CheckResult(

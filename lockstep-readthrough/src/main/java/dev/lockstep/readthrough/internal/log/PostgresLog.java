@@ -158,9 +158,8 @@ final class PostgresLog implements ChangeLog {
                 .text(0);
         if (COUNTS_AS_STANDBY.matcher(names).find()) {
             problems.add("synchronous_standby_names is '" + names
-                    + "', so PostgreSQL could treat the change log follower as a synchronous standby. List your"
-                    + " standbys there by their"
-                    + " application_name");
+                    + "', so PostgreSQL could treat the change log follower as a synchronous standby. Change that setting to"
+                    + " list only your real standbys, by application_name");
         }
     }
 
@@ -309,11 +308,12 @@ final class PostgresLog implements ChangeLog {
         boolean hadSlot = streaming;
         List<Row> slot = queries().queryAll(IS_SLOT_OVER_LIMIT, Long.toString(maxBytes), slotName);
         if (hadSlot && slot.isEmpty()) {
-            throw new SQLException("The server closed the change log follower's replication connection");
+            throw new SQLException("PostgreSQL closed the replication connection that Lockstep uses to read row"
+                    + " changes. Lockstep reconnects automatically");
         }
         if (!slot.isEmpty() && slot.get(0).isTrue(0)) {
             throw new OpenTransactionException(
-                    "The change log follower dropped its replication slot, which retained more than the limit of "
+                    "The change log follower dropped its replication slot because the slot retained more than "
                             + (maxBytes >> 20) + " MB of WAL. A slot cannot advance past an open write transaction"
                             + describeOldestWriter()
                             + ". End long transactions, or raise lockstep.follow.max-slot-wal-size or"
@@ -339,7 +339,8 @@ final class PostgresLog implements ChangeLog {
                 || (discovery != null && discovery.hasChanged(queries()::queryAll))) {
             throw new LogGapException(
                     ClearCause.DDL,
-                    "a followed table, one of its views, policies or types, or the publication was altered");
+                    "the definition of a followed table, a related view, policy or type, or the publication"
+                            + " 'lockstep' was altered");
         }
         GateReply gate = ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery()));
         queries()
@@ -411,7 +412,8 @@ final class PostgresLog implements ChangeLog {
     private static SQLException transactionTimeoutError() {
         return new OpenTransactionException(
                 "The change log follower has waited 30 s for a write transaction that is still open or"
-                        + " waiting for a standby. Look for it in pg_stat_activity and pg_prepared_xacts");
+                        + " waiting for a standby. Find the transaction in pg_stat_activity or pg_prepared_xacts,"
+                        + " and end it or check the standby");
     }
 
     @Override

@@ -35,8 +35,8 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
             problems.add("wal_level is " + settings.text(0)
                     + "; expected logical. Changing it requires a restart of PostgreSQL"
                     + (settings.isTrue(1)
-                            ? ". It is set on the server's command line, so change it there: ALTER"
-                                    + " SYSTEM has no effect"
+                            ? ". Change wal_level on the server's command line, where it is currently set."
+                                    + " ALTER SYSTEM has no effect"
                             : ""));
             change("wal_level = logical", "rds.logical_replication = 1");
         }

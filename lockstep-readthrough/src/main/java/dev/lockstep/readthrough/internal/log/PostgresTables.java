@@ -198,8 +198,8 @@ record PostgresTables(
             if (table.publishedRows().equals("filtered") && !publication.lacks(table)) {
                 problems.add(
                         rule,
-                        "needs all rows of " + table.name() + ". Remove the table's row filter from the publication"
-                                + " 'lockstep'");
+                        "needs all rows of " + table.name() + ", but the publication 'lockstep' has a row filter"
+                                + " on that table. Remove the row filter");
             }
             if (checkIdentity(rule, table, columns, problems) && publication.lacks(table)) {
                 problems.addUnpublishedTable(rule, mayPublishWhole(rule, root) ? root.name() : "only " + table.name());

@@ -18,9 +18,9 @@ record RowInvalidation(String cache, String ruleTable, RowNamer namer, String wi
             buffer.addClear(
                     cache,
                     ClearCause.NO_KEYS,
-                    "cannot determine the cache keys of a changed row in " + ruleTable
-                            + ", because Lockstep cannot normalize the value of its key column (for example, non-ASCII"
-                            + " text in a case-insensitive collation)");
+                    "a row changed in " + ruleTable
+                            + ", and Lockstep cannot convert the value of its key column to a cache key"
+                            + " (for example, non-ASCII text in a case-insensitive collation)");
         } else {
             buffer.addTable(cache, ruleTable);
             names.forEach(name -> buffer.addKey(cache, name));

@@ -64,8 +64,9 @@ final class RuleParser {
         if (rule.variables().contains(SqlIdentifier.WILDCARD)
                 && (!rule.isPattern() || key.toString().equals("*"))) {
             throw new IllegalArgumentException("Invalid follow rule " + rule
-                    + ": a * in the key stands for the text matched by a wildcard in the schema or table name. The"
-                    + " rule must have such a wildcard and at least one column, as in tenant_*.product(*, id)");
+                    + ": to use * as part of a key, the rule needs a wildcard in the schema or table name, and at least"
+                    + " one column. For example, in tenant_*.product(*, id), the key is the text that the wildcard"
+                    + " matches, followed by the id column");
         }
         return rule;
     }

@@ -70,8 +70,9 @@ final class RuleResolution {
         problemsOf(rule)
                 .add(
                         rule,
-                        "refers to the unknown column " + missing + ". Available columns: " + names
-                                + ". Write columns as in SQL, and fixed text in single quotes");
+                        "refers to the unknown column " + missing + ". Available columns: "
+                                + String.join(", ", names)
+                                + ". Check the spelling. If you meant literal text, put it in single quotes");
     }
 
     void warnOfTableWithoutColumn(Rule rule, String table) {
@@ -125,7 +126,8 @@ final class RuleResolution {
         if (kind == KeyKind.OPAQUE) {
             problems.warn(
                     rule,
-                    "cannot distinguish rows by " + inEachTable.get(0).name + ", because its type is "
+                    "cannot distinguish rows by " + inEachTable.get(0).name + ", because Lockstep cannot convert the"
+                            + " column to a cache key: its type is "
                             + inEachTable.stream().map(Column::type).distinct().collect(Collectors.joining(" and "))
                             + ". A change to one row also evicts the entries of other rows, which lowers the hit rate");
         }

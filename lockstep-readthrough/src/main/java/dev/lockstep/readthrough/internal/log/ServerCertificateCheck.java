@@ -66,8 +66,8 @@ record ServerCertificateCheck(
             }
             names.add(commonName);
         }
-        throw new CertificateException(
-                "The server's certificate is for " + names + ", which does not match the URL's host, " + host);
+        throw new CertificateException("The database server's certificate does not match the URL's host, " + host
+                + ". The certificate is for " + (names.isEmpty() ? "no host name" : String.join(", ", names)));
     }
 
     private static @Nullable String commonName(X509Certificate certificate) throws CertificateException {

@@ -45,7 +45,7 @@ final class SetUpProblems {
 
     /** Its statement comes after all others, since a published table without a replica identity refuses updates. */
     void addUnpublishedTable(Rule rule, String table) {
-        add(rule, "needs its table in the publication 'lockstep'");
+        add(rule, "needs its table to be added to the PostgreSQL publication 'lockstep'");
         publishStatements.add("alter publication lockstep add table " + table);
     }
 

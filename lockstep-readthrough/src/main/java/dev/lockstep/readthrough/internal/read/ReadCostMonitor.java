@@ -38,8 +38,8 @@ final class ReadCostMonitor {
         if (spec.mayBypass()
                 && bypass.recordRead(redisKey.key(), startNanos, nanoClock.getAsLong(), missed, loadNanos)) {
             warnings.warnOnce(
-                    "A key of the cache '{}' changes or misses so often that querying the database is faster. Such"
-                            + " keys bypass the cache temporarily",
+                    "A key of the cache '{}' is invalidated or missing so often that querying the database is faster."
+                            + " Reads of such keys bypass the cache temporarily. No action is needed",
                     keyspace);
         }
     }

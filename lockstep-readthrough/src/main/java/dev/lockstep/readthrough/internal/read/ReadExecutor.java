@@ -291,7 +291,8 @@ public final class ReadExecutor<K, V> {
             } catch (RuntimeException e) {
                 decodable = false;
                 warnings.warnOnce(
-                        "The cache '{}' did not store a value because its codec cannot decode its own output",
+                        "The cache '{}' did not store a value because the codec encoded the value but could not"
+                                + " decode it again. Check that the codec can deserialize values of this type",
                         keyspace,
                         e);
             }

@@ -124,8 +124,8 @@ public final class ReplicaLoadHandler {
         if (autoDetectsReplicas() && !everHadPrimary && tryEnterReplicaMode()) {
             replicaLoadCount.increment();
             warnings.warnOnce(
-                    "The cache '{}' stores values read from a replica ({}), the only kind of server that its"
-                            + " DataSource has reached. If the replica lags, stale values remain until they expire."
+                    "The cache '{}' stores values read from a replica ({}), because its DataSource has not"
+                            + " reached a primary so far. If the replica lags, stale values remain until they expire."
                             + " Set CacheSpec.replicas(true) to accept this, or replicas(false) to prevent it",
                     cacheName,
                     origin.server());

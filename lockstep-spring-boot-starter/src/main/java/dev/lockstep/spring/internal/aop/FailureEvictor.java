@@ -62,8 +62,8 @@ public final class FailureEvictor extends CacheAspectSupport {
             } catch (RuntimeException e) {
                 logger.error(
                         "Cannot evict cache entries after " + invocation.getMethod()
-                                + " failed. If its changes are committed, the caches " + operation.getCacheNames()
-                                + " may return stale values until they expire",
+                                + " failed. If its changes are committed, these caches may return stale"
+                                + " values until the entries expire: " + String.join(", ", operation.getCacheNames()),
                         e);
             }
         }

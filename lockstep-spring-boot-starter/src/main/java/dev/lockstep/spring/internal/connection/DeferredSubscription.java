@@ -56,8 +56,8 @@ final class DeferredSubscription extends AbstractSubscription {
             }
         } catch (RedisCommandExecutionException refused) {
             log.error(
-                    "Redis rejected the Pub/Sub subscription, so no messages will be received (number of channels and"
-                            + " patterns: {})",
+                    "Redis rejected the Pub/Sub subscription, so no messages will be received. Channels and patterns"
+                            + " affected: {}. If the error is NOPERM, grant the Redis user access to them",
                     subscriptionCount(),
                     refused);
         } catch (RedisException unavailable) {

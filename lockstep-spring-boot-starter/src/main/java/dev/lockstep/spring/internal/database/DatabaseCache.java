@@ -141,9 +141,9 @@ public final class DatabaseCache implements Cache {
         if (keyResolver.get().springFormat().isWriterOpaque()) {
             if (group.shouldLog("writer")) {
                 log.warn(
-                        "A call bypasses the cache '{}', because the cache's custom RedisCacheWriter does not read"
-                                + " the entry with a plain GET, as Lockstep requires. If the writer only adds key"
-                                + " prefixes or TTLs, remove it, and set them in the RedisCacheConfiguration",
+                        "Bypassing the cache '{}' for this call: its custom RedisCacheWriter does not read the entry"
+                                + " with a plain GET, which Lockstep requires. If the writer only adds key prefixes"
+                                + " or TTLs, remove the writer and configure those in the RedisCacheConfiguration",
                         name);
             }
             opened.readThrough().recordUncachedLoad();
@@ -326,9 +326,9 @@ public final class DatabaseCache implements Cache {
                 && !TransactionSynchronizationManager.isActualTransactionActive()
                 && group.shouldLog("store " + call.method())) {
             log.warn(
-                    "A @CachePut value was not stored in the cache '{}', because the method did not use the database."
-                            + " {} configures this cache for database values only. If its values come from elsewhere,"
-                            + " set {}.database=none",
+                    "A @CachePut value was not stored in the cache '{}', because the cache matches {} and therefore"
+                            + " stores only the results of database queries. The method ran no query. If this cache"
+                            + " holds other data, make it a plain Redis cache: set {}.database=none",
                     name,
                     group.propertyPrefix(),
                     CacheNames.property("lockstep.cache", name));

@@ -185,7 +185,8 @@ public final class DatabaseCaches
         properties.cache().forEach((pattern, settings) -> {
             String property = CacheNames.property("lockstep.cache", pattern);
             if (settings.database() == null) {
-                ineffective.put(property, property + ".database is not set, and neither is .follow");
+                ineffective.put(
+                        property, "these settings require " + property + ".database or " + property + ".follow");
             } else if (settings.database() == Level.PREPARE
                     && !settings.follow().isEmpty()) {
                 ineffective.put(
@@ -312,8 +313,8 @@ public final class DatabaseCaches
                     if (failure != null) {
                         log.error(
                                 "Cannot clear old entries from the cache '{}' at startup, so they may be stale."
-                                        + " Restart this process to retry, before you continue the migration from"
-                                        + " database=prepare to database=never-older on any instance",
+                                        + " Restart this process to retry. Until the cache is cleared, do not switch"
+                                        + " any instance from database=prepare to database=never-older",
                                 name,
                                 failure);
                     }
@@ -333,7 +334,8 @@ public final class DatabaseCaches
         }
         if (beans.containsBean("org.springframework.cache.config.internalCacheAspect")) {
             throw StartupFailures.of("lockstep.cache.*.database is set for " + String.join(", ", groups.keySet())
-                    + ", but @EnableCaching has mode = ASPECTJ. Expected AdviceMode.PROXY, its default");
+                    + ", but @EnableCaching has mode = ASPECTJ, which Lockstep does not support. Use the default,"
+                    + " AdviceMode.PROXY");
         }
         openAll();
         // If the application deletes Spring's usual cache keys by RedisTemplate, turn that into evictions.
@@ -356,9 +358,9 @@ public final class DatabaseCaches
             }
             if (patternsWithoutAnnotation.contains(group.pattern) && !group.fillsOnPut()) {
                 log.warn(
-                        "{} is set, but no annotation uses that cache. The annotations use {}. Check the spelling of"
-                                + " the cache name,"
-                                + " unless the cache is only used programmatically or by a lazy bean",
+                        "{} is set, but no annotation uses that cache. Check the spelling of the cache name. Ignore"
+                                + " this warning if the cache is only used programmatically or by a lazy bean. Cache"
+                                + " names found in annotations: {}",
                         group.propertyPrefix(),
                         annotated);
             }

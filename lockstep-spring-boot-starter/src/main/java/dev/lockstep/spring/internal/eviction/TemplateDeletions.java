@@ -99,9 +99,9 @@ public final class TemplateDeletions implements KeyCommandListener {
         if (isLookup && cache.shouldLog("lookup")) {
             log.warn(
                     "The application looks up Redis keys with the prefix '{}' directly, but the cache '{}' is stored"
-                            + " under different keys. In case the application means to delete them, Lockstep clears"
-                            + " the cache on each such KEYS or SCAN, and evicts the entry on each EXISTS or EXPIRE."
-                            + " This lowers the hit rate. Use Spring's Cache API instead, or remove the setting {}",
+                            + " under different keys. Lockstep assumes that such a lookup precedes a deletion, so"
+                            + " KEYS and SCAN clear the cache, and EXISTS and EXPIRE evict the entry. This lowers the"
+                            + " hit rate. Use Spring's Cache API instead, or remove the setting {}",
                     prefix,
                     cache.rootName(),
                     cache.mainSetting());

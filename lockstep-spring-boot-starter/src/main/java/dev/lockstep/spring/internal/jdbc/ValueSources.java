@@ -129,7 +129,8 @@ public final class ValueSources implements AutoCloseable {
         if (pool.isReadableProperty(HIKARI_POOL_SIZE)
                 && Integer.valueOf(1).equals(pool.getPropertyValue(HIKARI_POOL_SIZE))) {
             throw new IllegalStateException(group.mainSetting()
-                    + " reserves one pooled connection, but the pool has only one. Raise"
+                    + " makes Lockstep reserve one database connection, but the pool has only one, so none is left"
+                    + " for the application. Raise"
                     + " spring.datasource.hikari.maximum-pool-size to at least 2");
         }
     }

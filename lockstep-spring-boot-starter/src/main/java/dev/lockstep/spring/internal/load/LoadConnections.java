@@ -142,8 +142,9 @@ public final class LoadConnections {
         boolean settingsAllowReplicas = cache.group().settings.replicas();
         if (!applicationChoseServer && !settingsAllowReplicas) {
             throw new DataAccessResourceFailureException("A value of the cache '" + cache.name() + "' was loaded"
-                    + " from a database replica or a former primary, and may be stale. No connection to the"
-                    + " primary is available. During a switchover, try again. Otherwise point the DataSource at"
+                    + " from a database replica or a former primary, and may be stale. The call fails because no"
+                    + " connection to the primary is available. If a database failover is in progress, retry the"
+                    + " call. Otherwise point the DataSource at"
                     + " the primary, or accept stale values with "
                     + cache.group().propertyPrefix() + ".replicas=true");
         }

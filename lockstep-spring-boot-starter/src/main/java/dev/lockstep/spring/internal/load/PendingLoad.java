@@ -426,12 +426,15 @@ public final class PendingLoad {
         if ((strict || (source.supportsServerCheck() && !cache.group().settings.followsAuto()))
                 && cache.group().shouldLog("unseen load")) {
             log.warn(
-                    "Lockstep detected no query while loading a value of the cache '{}', so the value may be stale."
-                            + " {} {}.strict=true. Run the query on the calling thread, using JdbcTemplate, JPA,"
+                    "Lockstep detected no database query while a value of the cache '{}' was loaded, so it cannot"
+                            + " verify that the value is current. {} {}.strict=true. Run the query on the calling"
+                            + " thread, using JdbcTemplate, JPA,"
                             + " MyBatis or a @Transactional method. If the values do not come from a database, set"
-                            + " database=none for this cache; until then, @CachePut stores nothing",
+                            + " database=none for this cache. Without that setting, @CachePut does not store them",
                     cache.name(),
-                    strict ? "Such values are not cached, because of" : "Such values are cached, unless you set",
+                    strict
+                            ? "Such values may be stale, and are not cached because you set"
+                            : "Such values may be stale, but are cached unless you set",
                     cache.group().propertyPrefix());
         }
         return !strict && source.caches().mayKeepWhatWasReadByAnyConnection();

@@ -134,7 +134,8 @@ public final class IgnoredSettings {
             log.warn(
                     "During a failover, calls wait for up to lockstep.timeout ({}) instead of the {} ms configured"
                             + " in Spring, and may block all threads of a web server. Set"
-                            + " lockstep.max-waiting-threads=50, or lockstep.timeout={}ms",
+                            + " lockstep.max-waiting-threads=50 to limit the blocked threads, or"
+                            + " lockstep.timeout={}ms to fail sooner",
                     callTimeout,
                     commandTimeout.toMillis(),
                     commandTimeout.toMillis());
@@ -146,8 +147,8 @@ public final class IgnoredSettings {
         }
         if (!options.isEmpty()) {
             log.warn(
-                    "Calls wait for a failover for up to lockstep.timeout ({}), regardless of these Lettuce options:"
-                            + " {}. {}",
+                    "During a failover, calls wait for up to lockstep.timeout ({}). Lockstep does not apply"
+                            + " these Lettuce options, so calls do not fail sooner: {}. {}",
                     callTimeout,
                     String.join(", ", options),
                     FAIL_FAST_ADVICE);

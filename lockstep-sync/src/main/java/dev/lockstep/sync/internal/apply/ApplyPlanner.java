@@ -192,8 +192,8 @@ public final class ApplyPlanner {
                     if (filtered.needsRecopy()) {
                         recopyKeysOrStop(
                                 filtered.args(),
-                                unit.command(i).name() + " uses both a copied and an excluded key. Adjust the key"
-                                        + " and database filters to cover both keys, or neither");
+                                unit.command(i).name() + " uses both a copied and an excluded key. Change the key"
+                                        + " and database filters so that both keys are copied, or both are excluded");
                     } else {
                         adapter.effectOf(filtered.args(), database, sentAtMillis)
                                 .accept(this);
@@ -277,7 +277,8 @@ public final class ApplyPlanner {
             // A copy has a name if it shares the target with other copies, whose keys a SWAPDB would move too. The
             // exception leads to a new full copy.
             if (selection.metadataKeys().isNamed() && swap.first() != swap.second()) {
-                throw new DivergenceException("the source swapped two databases, and other syncs share the target");
+                throw new DivergenceException(
+                        "the source ran SWAPDB, which cannot be replayed because other syncs" + " share the target");
             }
             // SWAPDB exists only outside a cluster, where everything counts as slot 0.
             addSwapCommands(commandsOf(0), swap);
@@ -396,7 +397,9 @@ public final class ApplyPlanner {
             return adapter.convertPayload(payload);
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException(
-                    "Sync stopped before a RESTORE of " + description + ": " + e.getMessage(), e);
+                    "Sync stopped, because it cannot replay the source's RESTORE of " + description + ": "
+                            + e.getMessage(),
+                    e);
         }
     }
 

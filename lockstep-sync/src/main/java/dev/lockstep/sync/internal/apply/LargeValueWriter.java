@@ -249,7 +249,7 @@ public final class LargeValueWriter {
             throws IOException, RetryLaterException, InterruptedException {
         if (!optionalCommands.canRename()) {
             return "the target rejects at least one required command (MULTI, EXEC, UNLINK, RENAME, HDEL, PEXPIREAT)."
-                    + " Grant permission for these commands";
+                    + " Grant permission for these commands, since RESTORE blocks all other clients";
         }
         if (admission != null && !admission.allowsPieces()) {
             return BACKLOG_OBSTACLE;

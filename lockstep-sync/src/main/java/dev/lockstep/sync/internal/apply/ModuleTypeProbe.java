@@ -69,8 +69,8 @@ public final class ModuleTypeProbe {
 
     static String unsupportedTypeMessage(String type) {
         return type.equals("vectorset")
-                ? "The value is a vector set, and the target does not support that type, or only an"
-                        + " older encoding of it. Skip the key with --exclude, or choose another target."
+                ? "The value is a vector set in a format that the target does not support. Skip the key with"
+                        + " --exclude, or use a target that runs the same version as the source."
                 : "The value has the module type '" + type
                         + "', which the target does not support. Load the same version of that module on the"
                         + " target, or skip the key with --exclude.";

@@ -300,8 +300,8 @@ public final class BackupRun {
                                 .equals(index.manifestText().lines().toList())
                 ? null
                 : manifest + " is missing, or does not list the AOF files next to it. Restores are not affected. To"
-                        + " start a server on these files, export them with restore --into, which writes a new"
-                        + " manifest";
+                        + " start Redis from these files, first export them with 'lockstep restore --into', which"
+                        + " writes a new manifest";
     }
 
     /**

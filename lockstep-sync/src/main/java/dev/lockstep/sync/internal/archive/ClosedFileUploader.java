@@ -234,8 +234,8 @@ public final class ClosedFileUploader {
                     && !process.waitFor(warningInterval.toMillis(), TimeUnit.MILLISECONDS)) {
                 waited = waited.plus(warningInterval);
                 hadSlowUpload = true;
-                slowUploadListener.onSlowUpload("The upload command " + command.get(0) + " " + name
-                        + " has been running for "
+                slowUploadListener.onSlowUpload("The upload command '" + command.get(0) + " " + name
+                        + "' has been running for "
                         + waited.toSeconds()
                         + " s, and is blocking the upload of other files. It will be killed after six hours");
             }

@@ -120,7 +120,8 @@ public final class MomentLog {
     public static void checkName(String name) {
         if (!MomentFile.NAME_PATTERN.matcher(name).matches()) {
             throw new IllegalArgumentException("Invalid restore point name '" + name
-                    + "': expected a letter followed by up to 63 of A-Z, a-z, 0-9, '_', '.' and '-'");
+                    + "': it must start with a letter, have at most 64 characters, and contain only A-Z, a-z, 0-9,"
+                    + " '_', '.' and '-'");
         }
     }
 

@@ -114,7 +114,8 @@ public final class MomentSelector {
                     throw new MomentMissingException("");
                 }
                 warnings.add("The backup ran until " + lastActivity + ", but its latest complete restore point is "
-                        + time + ". To also recover the later writes that were saved for some shards, use --salvage");
+                        + time + ". Some shards may have later writes in the backup. To restore those too,"
+                        + " use --salvage");
             }
             if (backup.metadata().wasCopiedWhileRunning) {
                 warnings.add(
@@ -282,7 +283,7 @@ public final class MomentSelector {
     private String describeGapAt(Instant time) {
         return backup.gaps().stream()
                 .filter(gap -> gap.from().isBefore(time) && gap.to().isAfter(time))
-                .map(gap -> ", which is in a gap in the backup, because " + gap.why())
+                .map(gap -> ". That time is in a gap that occurred because " + gap.why())
                 .findFirst()
                 .orElse("");
     }
@@ -335,8 +336,8 @@ public final class MomentSelector {
         return searchOrSalvage(recordedTime.get(), () -> {
             if (matches.isEmpty()) {
                 throw missingMoment(
-                        "is missing a shard's writes up to the restore point '" + name + "' (" + recordedTime.get()
-                                + ")",
+                        "is missing a shard's writes that are needed for the restore point '" + name + "' ("
+                                + recordedTime.get() + ")",
                         recordedTime.get(),
                         List.of());
             }
@@ -359,8 +360,8 @@ public final class MomentSelector {
         }
         List<String> warnings = new ArrayList<>();
         if (incident.candidate() == LossCandidate.PEAK) {
-            warnings.add("An older Lockstep version chose this restore point because it had the most keys, so a later"
-                    + " one may have more recent data. The key loss was detected at "
+            warnings.add("An older Lockstep version chose this restore point for recovery from a key loss. It chose"
+                    + " the one with the most keys, so a later one may have more recent data. The loss was detected at "
                     + incident.time()
                     + backup.findLastMoment((moment, runs) -> moment.time().isBefore(incident.time()))
                             .filter(moment ->
@@ -368,19 +369,19 @@ public final class MomentSelector {
                             .map(moment -> ". The last restore point before that time has "
                                     + RecordedIncident.formatCount(moment.keyCount()) + " keys; select it with --until "
                                     + moment.time())
-                            .orElse(", and the backup has no restore point in between"));
+                            .orElse(". The backup has no later restore point before that time"));
         } else if (incident.candidate() != LossCandidate.LAST) {
             warnings.add("The source lost keys, but the exact start of the loss is unknown. This restore point is"
                     + " the "
                     + incident.candidateLabel() + " candidate for the state before the loss, and has "
                     + RecordedIncident.formatCount(chosen.last().keyCount())
-                    + " keys. If you know the time, pass it to --until");
+                    + " keys. If you know when the loss began, pass that time to --until");
         }
         for (Timeline.Segment other : timeline.namedSegments()) {
             if (!other.equals(chosen)
                     && (incident.isSameLoss(other.file().incident())
                             || other.file().name().equals(chosen.file().name()))) {
-                warnings.add("Another restore point from before this key loss is '" + timeline.uniqueName(other)
+                warnings.add("Another candidate for the state before the key loss is '" + timeline.uniqueName(other)
                         + "' at " + other.last().time() + ", with "
                         + RecordedIncident.formatCount(other.last().keyCount()) + " keys");
             }
@@ -460,7 +461,8 @@ public final class MomentSelector {
         List<String> warnings = new ArrayList<>(initialWarnings);
         if (!uncoveredSlots.isEmpty()) {
             warnings.add("No shard in this restore point covers slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
-                    + ". Unless they were also unassigned on the source, " + file.path() + " is damaged");
+                    + ". If the source had these slots assigned, " + file.path()
+                    + " is damaged and their keys are not restored");
         }
         boolean isNamed = !file.name().isEmpty();
         // The second argument says whether the moment is exact. The empty list means that no salvage has left anything

@@ -140,8 +140,8 @@ final class Salvage {
                     candidate.offset,
                     (command, before) -> warnings.add("Restoring with --salvage replays a " + command + " on "
                             + BackupRun.SHARD_PREFIX
-                            + candidate.run.shard() + ". To skip it, choose " + before.time()
-                            + " or an earlier time with --until"));
+                            + candidate.run.shard() + ", which deletes keys. To stop before that command, choose "
+                            + before.time() + " or an earlier time with --until"));
         }
         return warnings;
     }

@@ -231,8 +231,7 @@ public final class BackupSupervisor {
                     moment,
                     null);
         } catch (RetryLaterException | IOException | OperatorNeededException e) {
-            warn("Skipped a scheduled cross-shard consistent restore point (--moment-every)," + " because "
-                    + e.getMessage());
+            warn("Skipped a restore point scheduled by --moment-every, because " + e.getMessage());
         }
     }
 

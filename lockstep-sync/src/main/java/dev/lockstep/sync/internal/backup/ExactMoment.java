@@ -44,10 +44,9 @@ public final class ExactMoment {
                 backup = backup.reopen()) {
             if (clock.instant().isAfter(deadline)) {
                 Files.delete(file);
-                throw new SyncException("The writes up to the restore point '" + name + "' did not reach " + folder
-                        + " within " + timeoutSeconds
-                        + " s, so the restore point was discarded. Check that the backup is running with this"
-                        + " source");
+                throw new SyncException("Cannot create the restore point '" + name + "': the backup in " + folder
+                        + " did not catch up with the source within " + timeoutSeconds + " s."
+                        + " Check that lockstep backup is running with the same source, and try again");
             }
             Thread.sleep(POLL_MILLIS);
         }

@@ -396,9 +396,9 @@ final class IncidentTracker {
     /** Empty unless a larger loss is pinned in place of this one. */
     private static String expiryNote(BackupFolder backup, String name) throws IOException {
         return Retention.pinnedInsteadOf(reopen(backup), name)
-                .map(other -> ". This restore point will expire according to --keep. The backup has already pinned"
-                        + " (kept indefinitely) " + other
-                        + " from a larger loss. To pin the new one instead, run backup --release "
+                .map(other -> ". This restore point will be deleted after the --keep period, because the backup"
+                        + " already keeps the restore point '" + other + "' indefinitely, for a larger loss."
+                        + " To keep the new one instead, run lockstep backup --release "
                         + other)
                 .orElse("");
     }

@@ -97,7 +97,7 @@ final class MomentSource implements AutoCloseable {
             }
         }
         throw new RetryLaterException("the primaries took " + lastLatency.toMillis()
-                + " ms to respond, which is too long for the brief write pause that keeps the shards consistent");
+                + " ms to respond, too slow to record all shards within one brief write pause");
     }
 
     /** How far this machine's clock was ahead of a primary's clock at the moment just captured; zero if no primary reports its time. */
@@ -130,7 +130,7 @@ final class MomentSource implements AutoCloseable {
                 return moment;
             }
         }
-        throw new RetryLaterException("slots were migrating back and forth, or had no reachable owner");
+        throw new RetryLaterException("slots were migrating back and forth, or a slot had no reachable primary");
     }
 
     private List<PrimarySample> queryAll(List<ServerConnection> primaries, int pauseMillis)

@@ -447,9 +447,9 @@ final class ShardRecorder {
 
     private void onUnknownCommand() {
         hasUnknownCommand = true;
-        warn("contains an unknown command, possibly renamed with rename-command; taking a new snapshot. Until it"
-                + " completes, new restore points can only be restored to a server with the same command names. To let"
-                + " the backup recognize renamed commands, grant the user"
+        warn("is taking a new snapshot, because the source replicated an unknown command, possibly renamed with"
+                + " rename-command. Until the snapshot completes, new restore points require a server with the"
+                + " same rename-command settings. To let the backup recognize renamed commands, grant the source user"
                 + " +command|info");
     }
 

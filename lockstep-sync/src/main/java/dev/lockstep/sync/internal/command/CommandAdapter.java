@@ -191,8 +191,8 @@ public final class CommandAdapter {
         }
 
         private CommandEffect skipBless() {
-            losses.warn("BLESS was run on the source but is not copied, because the target does not support"
-                    + " it. The target may evict keys that the source protects");
+            losses.warn("The source ran BLESS, which protects keys from eviction. The target does not support this"
+                    + " command, so sync skips it, and the target may evict those keys");
             return NO_OP;
         }
 

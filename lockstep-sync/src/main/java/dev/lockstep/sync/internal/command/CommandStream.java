@@ -192,8 +192,9 @@ public final class CommandStream {
             throw new StreamStopsException(
                     "The replication stream contains an error reply at offset " + (bufferOffset + readIndex)
                             + "; expected a command. Some managed services reject third-party replicas with such an"
-                            + " error. Start a new full copy. If the error recurs, delete sync's checkpoint keys"
-                            + " (lockstep:ck:*) on the target, and use --way key-by-key",
+                            + " error. Start a new full copy. If the error recurs, copy without PSYNC: delete"
+                            + " the keys lockstep:ck:* on the target, where sync stores its progress, and restart"
+                            + " with --way key-by-key",
                     bufferOffset + readIndex,
                     "an error reply; expected a command");
         }
@@ -381,7 +382,7 @@ public final class CommandStream {
                 throw malformed(
                         readIndex,
                         "a transaction of more than " + size + " bytes",
-                        "a transaction small enough to buffer");
+                        "at most that size, the limit of the read buffer");
             }
         }
         byte[] newBuffer = size == buffer.length ? buffer : new byte[size];

@@ -58,9 +58,8 @@ public final class EffectDecision {
         String replacement = command.replicatedAs();
         if (replacement != null) {
             return new CommandEffect.Refused(command.commandName() + " was replicated verbatim; expected " + replacement
-                    + ". Replaying the command on the target could give a different result. If it is a script or"
-                    + " function, set lua-replicate-commands to yes on the source. Start a new full"
-                    + " copy");
+                    + ". Replaying the command on the target could give a different result, so a new full copy is"
+                    + " required. If the command runs a script, first set lua-replicate-commands to yes on the source");
         }
         return switch (command) {
             case PING, REPLCONF, OPINFO, SCRIPT_LOAD, SCRIPT_FLUSH, CLUSTER_SETSLOT -> new CommandEffect.NoOp();
@@ -85,8 +84,8 @@ public final class EffectDecision {
         int second = Math.toIntExact(args.number(2));
         if (target.sharded() || Math.max(first, second) >= target.databaseCount()) {
             return new CommandEffect.Refused("SWAPDB swaps databases " + first + " and " + second
-                    + ", which the target cannot do. Start a new full copy to a target that has both"
-                    + " databases, or copy only one database");
+                    + ", but the target is sharded or lacks one of them. Start a new full copy to a non-sharded target"
+                    + " that has both databases, or copy only one database");
         }
         return new CommandEffect.SwapDatabases(args, first, second);
     }
@@ -156,14 +155,14 @@ public final class EffectDecision {
         return destinationDatabaseOf(command, canonical) < 0
                 ? new CommandEffect.Unknown(canonical, reason)
                 : new CommandEffect.Refused(reason
-                        + " to another database. Delete sync's checkpoint keys (lockstep:ck:*) on the target, and use"
-                        + " --way key-by-key");
+                        + " to another database. Copy without PSYNC instead: delete the keys lockstep:ck:* on the"
+                        + " target, where sync stores its progress, and restart with --way key-by-key");
     }
 
     private static ReplicatedCommand requireKnown(RespCommand canonical) {
         ReplicatedCommand command = ReplicatedCommand.of(canonical);
         if (command == null) {
-            throw new IllegalArgumentException("it cannot be rewritten as a basic command");
+            throw new IllegalArgumentException("sync cannot convert them to a command that it supports");
         }
         return command;
     }
@@ -274,6 +273,6 @@ public final class EffectDecision {
         String name = args.name();
         return name.length() <= MAX_NAME_LENGTH && name.matches("[\\w.|-]+")
                 ? name
-                : "An invalid command name of " + CountText.of(args.view(0).remaining(), "byte");
+                : "<invalid name, " + CountText.of(args.view(0).remaining(), "byte") + ">";
     }
 }

@@ -131,9 +131,8 @@ public final class UnitMapping {
                 if (!map.mapsUniformly(Arrays.copyOf(pattern, star))) {
                     throw new OperatorNeededException("Cannot replay SORT on the key '"
                             + KeyText.abbreviate(args.bytes(1)) + "': its pattern '" + KeyText.abbreviate(pattern)
-                            + "' may match both keys that --map-prefix renames and keys that it does not. Leave out"
-                            + " the destination"
-                            + " key of SORT with --exclude");
+                            + "' cannot be translated, because --map-prefix may rename only some of the matching"
+                            + " keys. Use --exclude to skip the key in which SORT stores its result");
                 }
                 mapped[i] = map.targetName(pattern);
             }

@@ -145,8 +145,8 @@ final class CutOverMailbox implements AutoCloseable {
         } catch (IOException | RuntimeException e) {
             throw new OperatorNeededException(
                     "Cannot parse the key " + key
-                            + " on the target. Request the cut-over with the same Lockstep version that runs the"
-                            + " sync; if you already did, delete that key",
+                            + " on the target. Check that cut-over and sync run the same Lockstep version. If they do,"
+                            + " delete that key, and retry the cut-over",
                     e);
         }
     }

@@ -108,8 +108,8 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
         }
         if (!pauses) {
             listener.step("Writes on the source " + (options.mayPause() ? "cannot be paused" : "will not be paused")
-                    + ", so you must stop the writing clients yourself. Keep them running until this command prompts"
-                    + " you.");
+                    + ", so you must stop the writing clients yourself. Wait until this command asks you to stop"
+                    + " them.");
         }
         return new CutOverRequest.Options(options.hold(), pauses, options.comparesPaused(), options.minQuietPeriod());
     }

@@ -273,9 +273,9 @@ final class CutOverRequestReceiver implements AutoCloseable {
                         }
                     });
             if (!result.cutOver().done()) {
-                notifySafely(() -> listener.step("The cut-over was aborted, because comparing source and target gave"
-                        + " the result "
-                        + result.verification().verdict() + ". Sync keeps running."));
+                notifySafely(() -> listener.step("The cut-over was aborted, because source and target could not be"
+                        + " confirmed equal (result: "
+                        + result.verification().verdict() + "). Sync keeps running."));
             }
             updateStatus(current -> current.withResult(result));
         } catch (InterruptedException | RuntimeException e) {

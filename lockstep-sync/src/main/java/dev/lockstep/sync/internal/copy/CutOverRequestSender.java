@@ -173,7 +173,8 @@ public final class CutOverRequestSender implements AutoCloseable {
             throw new SyncException(problem + ". Specify --copy-name with one of: " + String.join(", ", otherCopies));
         }
         throw new SyncException(problem + ". Start sync, leave it running, and retry the cut-over with the same --to"
-                + (metadataKeys.isNamed() ? " and --copy-name" : "") + ". If the source is gone, add --source-lost");
+                + (metadataKeys.isNamed() ? " and --copy-name" : "") + "."
+                + " If the source is permanently lost, run cut-over with --source-lost instead");
     }
 
     private @Nullable String readLeaseOwner(Member member) throws RetryLaterException, InterruptedException {
@@ -331,9 +332,9 @@ public final class CutOverRequestSender implements AutoCloseable {
         CutOver reported = result.cutOver();
         if (age.compareTo(reported.held()) >= 0) {
             return status.withFailure("The cut-over completed " + age.toSeconds()
-                    + " s ago, but the result arrived too late: the write pause on the source has ended. Run lockstep"
-                    + " verify, and switch the application only if source and target are equal. Otherwise, restart"
-                    + " sync, which prints the next steps");
+                    + " s ago, but the write pause on the source has ended since, so the source may have accepted"
+                    + " new writes. Run lockstep verify, and switch the application only if source and target are"
+                    + " equal. If they are not, restart sync, which prints the next steps");
         }
         CutOver adjusted = new CutOver(
                 reported.done(), reported.paused().plus(age), reported.held().minus(age));
@@ -347,8 +348,9 @@ public final class CutOverRequestSender implements AutoCloseable {
                         + " did not accept the cut-over request within "
                         + ACCEPT_TIMEOUT.toSeconds()
                         + " s. Nothing has changed. If that process is starting or has just crashed, try again once"
-                        + " it is running. Otherwise, check that it is a current version, and runs without --cut-over"
-                        + " and --until-caught-up. With the Java API, call Sync.acceptOrders";
+                        + " it is running. Otherwise, check that it runs the same Lockstep version, with neither"
+                        + " --cut-over nor --until-caught-up. An application that embeds sync must call"
+                        + " Sync.acceptOrders";
     }
 
     private String missingStatusMessage() throws RetryLaterException, InterruptedException {

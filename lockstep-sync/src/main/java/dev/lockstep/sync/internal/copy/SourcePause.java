@@ -207,8 +207,7 @@ final class SourcePause implements AutoCloseable {
                         && primary != null
                         && primary.reachable()
                         && nodes.isImportingAtomically(shard.name())) {
-                    throw new RetryLaterException(primary.address()
-                            + " is a new shard that is still importing slots, so it cannot" + " be paused");
+                    throw new RetryLaterException(primary.address() + " is a new shard that is still importing slots");
                 }
             }
         }
@@ -217,7 +216,7 @@ final class SourcePause implements AutoCloseable {
     private static OperatorNeededException pauseFailed(RetryLaterException cause) {
         return new OperatorNeededException(
                 "Cannot pause writes on the source: " + cause.getMessage()
-                        + ". The source accepts writes again; try again",
+                        + ". The source accepts writes again. Retry the cut-over",
                 cause);
     }
 
@@ -441,9 +440,11 @@ final class SourcePause implements AutoCloseable {
             }
         }
         if (!stillPaused.isEmpty()) {
-            progress.accept("Not sending CLIENT UNPAUSE to " + stillPaused
-                    + ", because another client may also have paused writes there, or the server"
-                    + " is not responding. The write pause set by sync expires within " + longestPauseMillis / 1_000
+            progress.accept("Not sending CLIENT UNPAUSE to "
+                    + String.join(
+                            ", ", stillPaused.stream().map(Object::toString).toList())
+                    + ". Either the server is not responding, or the command could end another client's pause too."
+                    + " The write pause set by sync expires on its own within " + longestPauseMillis / 1_000
                     + " s.");
         }
         return interrupted;

@@ -180,8 +180,8 @@ final class TargetHandOver implements AutoCloseable {
     /** What the user has to do if the copy has ended with a failed cut-over. */
     String recoveryAdvice() {
         return mark != null && markRemovalFailed
-                ? "The target may still have a marker that records a completed cut-over. To override it, start sync"
-                        + " again with --overwrite-cut-over "
+                ? "The target may still be marked as cut over, which prevents sync from overwriting it."
+                        + " Start sync again with --overwrite-cut-over "
                         + mark.time()
                 : "Start sync again";
     }
@@ -200,8 +200,8 @@ final class TargetHandOver implements AutoCloseable {
             return proof.holds();
         } catch (SyncException e) { // its text would not say that sync has to be restarted
             throw new SyncException(
-                    "Cannot confirm that the target still matches the source after a target failure in the last step"
-                            + " of the cut-over (deleting the sync metadata keys). The source accepts writes again;"
+                    "The target failed during the last step of the cut-over, and sync cannot confirm that it still"
+                            + " matches the source. The source accepts writes again;"
                             + " restart sync",
                     e);
         }

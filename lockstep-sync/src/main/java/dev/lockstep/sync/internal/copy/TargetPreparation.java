@@ -60,7 +60,8 @@ final class TargetPreparation {
         boolean isOtherSource = stored.isStarted() && !source.isSourceOf(stored);
         boolean resumes = stored.isStarted() && !isOtherSource;
         if (stored.isStarted() && stored.source() == null && !stored.hasAnyReplicationId(source.replicationIds())) {
-            LOG.info("The target has no record of which source it was copied from; assuming the current source");
+            LOG.info("The checkpoint on the target does not identify its source. Assuming that it belongs to the"
+                    + " configured source, and continuing");
         }
         if (resumes) {
             checkSelection(stored.selection());

@@ -116,7 +116,7 @@ final class WriterStopWaiter {
             reportedWriteSamples = quiet.writeSamples();
             progress.accept(writeMonitor.collectWriters().describe(sinceLastReport, recentKeys.drain()));
         } else {
-            progress.accept(quiet.describe() + " Writers are considered stopped after "
+            progress.accept(quiet.describe() + " Waiting until there have been "
                     + QuietPeriodTracker.formatSeconds(quiet.required()) + " without writes.");
         }
     }

@@ -72,8 +72,8 @@ public final class FileSearch {
         List<Path> entries = list(folder);
         // This entry marks a Lockstep backup, whose subfolders must not be mistaken for separate servers.
         if (entries.contains(folder.resolve("lockstep-backup"))) {
-            throw new OperatorNeededException(folder + " is a Lockstep backup, not a server's data directory. To load"
-                    + " the backup, specify exactly that path instead of a parent directory");
+            throw new OperatorNeededException(folder + " is a Lockstep backup. To load it, specify the backup"
+                    + " directory itself, not a parent directory");
         }
         List<Path> aofSources = new ArrayList<>(filesWithSuffix(entries, ".manifest"));
         List<Path> snapshots = aofSources.isEmpty() ? filesWithSuffix(entries, ".rdb") : List.of();

@@ -88,7 +88,8 @@ public final class KeyMapping {
             }
             if (startsWith(other.to(), added.to()) || startsWith(added.to(), other.to())) {
                 throw new IllegalArgumentException("The prefix mappings '" + other + "' and '" + added
-                        + "' could map two keys to the same name; neither target prefix may begin with the other");
+                        + "' could map two keys to the same name, because one target prefix begins with the other."
+                        + " Choose target prefixes that do not overlap");
             }
         }
         List<Prefix> updated = new ArrayList<>(prefixes);

@@ -89,7 +89,7 @@ final class SourceDataLossCheck {
                     int recordNumber = context.options().member.isOnly()
                             ? records.shardRecordNumber(source.primaries().indexOf(primary))
                             : records.copyRecordNumber();
-                    guard.check(recordNumber, "after a restart or a failover", missingKeyCounter(primary));
+                    guard.check(recordNumber, "a restart or a failover", missingKeyCounter(primary));
                 }
                 requireNotEmpty(primary);
             }

@@ -257,9 +257,9 @@ final class ValueReader {
         if (summary != null && isRefusal(failure) && firstFailure(replies.subList(0, replies.size() - 2)) == null) {
             if (refusedOptionalCommands.add(summary.name())) {
                 LOG.warn(
-                        "The source rejected {}: {}. Without this command, sync cannot detect which stream or"
-                                + " HyperLogLog was changed by a consumer group command or PFCOUNT, and may have to"
-                                + " re-read all of them. To avoid the extra load, grant +xinfo +getrange",
+                        "The source rejected {}: {}. Sync continues, but may have to re-read all streams or"
+                                + " HyperLogLogs whenever a client runs a consumer group command or PFCOUNT. To avoid"
+                                + " the extra load, grant the source user +xinfo +getrange",
                         summary.name(),
                         failure.text());
             }

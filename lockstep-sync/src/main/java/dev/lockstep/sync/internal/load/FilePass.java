@@ -133,9 +133,9 @@ final class FilePass {
                     throw new OperatorNeededException(e.reason()
                             + (context.selection().isAll()
                                     ? ""
-                                    : ". If the cause is --include, --exclude or --databases, load all keys"
-                                            + " into a spare server, and sync the keys that you need from"
-                                            + " there"));
+                                    : ". If the command uses a key that your filters skip, load all keys"
+                                            + " into a spare server without --include, --exclude or"
+                                            + " --databases. Then sync the keys you need from that server"));
                 }
                 progress.advance(unit.endOffset() - reportedPosition[0]);
                 reportedPosition[0] = unit.endOffset();

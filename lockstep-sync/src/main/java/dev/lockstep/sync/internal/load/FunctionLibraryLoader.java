@@ -57,12 +57,11 @@ final class FunctionLibraryLoader {
         if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
             if (!librariesToLoad.isEmpty() && context.selection().isAll()) {
                 throw new OperatorNeededException("The files contain the function libraries " + names(librariesToLoad)
-                        + ", but servers older than Redis 7.0 do not support functions. Choose a newer target. Or add"
-                        + " a key filter such as --exclude 'lockstep:*', since a filtered load skips unsupported"
-                        + " libraries");
+                        + ", but the target does not support functions. Use Redis 7.0 or later as the target."
+                        + " To load the keys without the libraries, add a key filter such as --exclude 'lockstep:*'");
             } else if (!librariesToLoad.isEmpty()) {
-                warn("Skipping the function libraries in the files, because servers older than Redis 7.0"
-                        + " do not support functions");
+                warn("Skipping the function libraries in the files, because the target does not support functions."
+                        + " They require Redis 7.0 or later");
             }
             return;
         }
@@ -100,13 +99,14 @@ final class FunctionLibraryLoader {
         // Without an error, FUNCTION RESTORE is needed only if it adds or removes a library.
         targetLibraries.keySet().removeAll(librariesToLoad.keySet());
         if (error != null && librariesToLoad.isEmpty()) {
-            warn("Cannot remove the target's function libraries " + names(targetLibraries) + ", which are not in the"
-                    + " files: " + error);
+            warn("Cannot remove the target's function libraries " + names(targetLibraries) + ": " + error
+                    + ". They are not in the files, but will remain on the target");
         } else if (error != null) {
             throw new OperatorNeededException(
                     "The target rejects the function libraries " + names(librariesToLoad) + ": " + error
                             + (error.contains("already exists") && !replacesAll
-                                    ? ". Delete the target's library that has this function, or use --existing replace, which removes it"
+                                    ? ". A library on the target already defines this function. Delete that library,"
+                                            + " or use --existing replace to replace all of the target's libraries"
                                     : ". Check that the target's version supports their code, and that the user has"
                                             + " +function|restore"));
         } else if (replacesAll && !targetLibraries.isEmpty()) {

@@ -53,8 +53,7 @@ public final class LoadRun {
     private static final int RESERVE_BYTES = 4 << 20;
 
     private static final String PARTIAL_LOAD_ADVICE =
-            "The target contains only part of the data, and some keys may still have a placeholder TTL instead of"
-                    + " their real one."
+            "The target contains only part of the data, and some keys may have the wrong TTL."
                     + " Repeat the load with --existing replace";
     private static final String PARTIAL_KEEP_ADVICE =
             "The target's existing keys were not modified, but some of the missing keys may have"
@@ -205,8 +204,8 @@ public final class LoadRun {
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
             // The load's own failure is more informative, so this one only causes the warning below.
         }
-        reporter.warn("Temporary keys that begin with lockstep: may remain on the target. Run the same"
-                + " command again to remove them");
+        reporter.warn("Cannot clean up after the failed load, so temporary keys with the prefix 'lockstep:' may remain"
+                + " on the target. Run the same command again to remove them");
     }
 
     /**

@@ -17,7 +17,7 @@ public interface LoadSource {
 
     /** What to do if some of the files are damaged. */
     default String damageAdvice(List<Path> damaged) {
-        return "Use another copy of the files, or load the data before the corruption with --salvage";
+        return "Use another copy of the files, or use --salvage to load the data up to the point of corruption";
     }
 
     /** The files at these paths. For a backup folder, those of its latest restore point. */

@@ -131,8 +131,9 @@ final class OpaqueCommandForwarder {
 
     private static OperatorNeededException stagingUnsupported(RespCommand args) {
         return new OperatorNeededException(args.name()
-                + " cannot be replayed, because keys are first loaded under temporary names. Load the files into a"
-                + " spare server, and then load that server's RDB snapshot into the target");
+                + " needs the original key names, but this load writes keys under temporary names and renames them"
+                + " at the end. Load the files into a spare server, and then load that server's RDB snapshot into"
+                + " the target");
     }
 
     private List<byte[]> requireKeys(RespCommand args) throws RetryLaterException, InterruptedException {
@@ -192,7 +193,7 @@ final class OpaqueCommandForwarder {
         }
         context.warnings()
                 .accept("The files contain scripts, which are run again on the target. TTLs set by these"
-                        + " scripts start over at load time");
+                        + " scripts count from the time of the load, so keys may expire late");
         applier.forwardScript(unit, slot, selection.databaseAtTarget(database), args);
     }
 

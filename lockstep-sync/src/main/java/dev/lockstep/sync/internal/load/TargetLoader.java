@@ -446,7 +446,8 @@ final class TargetLoader {
         long evicted = readEvictedCount(primaries) - evictedBefore;
         String message = "The target has evicted " + evicted + (evicted == 1 ? " key" : " keys") + " during the load";
         if (evicted > 0 && !loadOptions.allowsEviction()) {
-            throw new OperatorNeededException(message + ". Raise its maxmemory, or use --allow-eviction for a cache");
+            throw new OperatorNeededException(message
+                    + ". Raise its maxmemory. If the target is a cache that may lose keys, use --allow-eviction");
         }
         if (evicted > 0) {
             context.warnings()

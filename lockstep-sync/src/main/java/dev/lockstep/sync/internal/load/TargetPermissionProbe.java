@@ -156,8 +156,8 @@ final class TargetPermissionProbe {
             return new OperatorNeededException(
                     "The load requires " + String.join(", ", commands.keySet()) + ", which " + primary.address()
                             + " rejects: " + commands.values().iterator().next()
-                            + ". Grant the user these commands and access to their keys, or choose a target that"
-                            + " has not renamed them");
+                            + ". Grant the target user these commands and access to the keys being loaded. If the"
+                            + " commands are renamed or disabled, use another target");
         }
 
         /**

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 final class ComparisonPermissions {
 
     private static final String GRANT_ADVICE =
-            "Grant the permissions listed for the example user 'mover' in docs/permissions.md";
+            "Grant the missing permissions with ACL SETUSER. For a full list, see user 'mover' in docs/permissions.md";
 
     /**
      * Queries whether the server has PEXPIRETIME (element 0 of the reply) and FUNCTION (element 1). The comparison uses them only if so.
@@ -111,7 +111,7 @@ final class ComparisonPermissions {
             return List.of(Finding.unchecked(
                     "Cannot determine whether " + server
                             + " permits the commands needed to compare the data before a cut-over",
-                    "Run lockstep verify before the cut-over"));
+                    "To find out, run lockstep verify, which also compares the data"));
         }
         if (refused.isEmpty()) {
             return List.of();

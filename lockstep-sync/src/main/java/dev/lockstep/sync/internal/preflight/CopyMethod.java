@@ -88,25 +88,28 @@ public record CopyMethod(Kind kind, String refusal) {
                 new Finding(
                         Weight.FAILS,
                         "The source rejects PSYNC (" + refusal + "), which --way psync requires",
-                        "Grant +psync and +replconf, or omit --way to copy key by key, with weaker guarantees");
+                        "Grant +psync and +replconf, or omit --way to copy key by key. A key-by-key copy does not"
+                                + " preserve the order of writes or the atomicity of transactions");
             case KEYWISE_CHOSEN_TOO_LATE ->
                 new Finding(
                         Weight.FAILS,
                         "This sync was started with PSYNC and cannot be resumed key by key",
-                        "Omit --way. Or, to start over and copy key by key, delete the target's keys that begin with "
-                                + metadataKeys.prefix());
+                        "Omit --way to resume with PSYNC. To start over key by key, delete the saved sync progress,"
+                                + " which is in the target's keys that begin with '" + metadataKeys.prefix() + "'");
             case PSYNC_REVOKED ->
                 new Finding(
                         Weight.FAILS,
                         "This sync was started with PSYNC, which the source now rejects (" + refusal + ")",
-                        "Allow PSYNC again. Or, to copy key by key, with weaker guarantees, delete the"
-                                + " target's keys that begin with " + metadataKeys.prefix());
+                        "Allow PSYNC again to resume. To start over key by key, delete the saved sync progress,"
+                                + " which is in the target's keys that begin with '" + metadataKeys.prefix()
+                                + "'. A key-by-key copy does not preserve the order of writes or the atomicity of"
+                                + " transactions");
             case WRONG_PSYNC_NAME ->
                 new Finding(
                         Weight.FAILS,
                         "The source rejects the configured PSYNC command name (" + refusal + ")",
                         "Correct --psync-command, or omit it to copy key by key. If the name differs between"
-                                + " nodes, set it for this node with --psync-command-at");
+                                + " nodes, specify each node's command name with --psync-command-at");
         };
     }
 

@@ -35,8 +35,8 @@ public final class CutOverChecks {
 
     private static final String NO_PAUSE_ADVICE =
             "start sync without --cut-over, and then run lockstep cut-over --to TARGET, which tells you when to stop"
-                    + " the writers. Or stop the writers first, and add"
-                    + " --writes-stopped";
+                    + " writes. Alternatively, stop all writes to the source first, and then run sync with"
+                    + " --cut-over --writes-stopped";
 
     private final ServerAccess source;
     private final ServerAccess target;
@@ -114,7 +114,7 @@ public final class CutOverChecks {
                     Weight.WARNING,
                     "Cannot track key changes on the target (" + trackingRefusal
                             + "), so a cut-over will block application writes until every key has been compared",
-                    "For a short cut-over, grant +hello and +client|tracking on the target"));
+                    "To shorten this pause, grant +hello and +client|tracking on the target"));
         }
         return findings;
     }
@@ -202,7 +202,7 @@ public final class CutOverChecks {
                                     + " does not report command counts (INFO commandstats) or change counts"
                                     + " (rdb_changes_since_last_save), so sync cannot verify that writes have stopped",
                             "Cut over manually: stop the application, run lockstep verify, stop sync, and"
-                                    + " delete the keys matching lockstep:ck:* on the target"));
+                                    + " delete sync's metadata keys (lockstep:ck:*) on the target"));
                 }
             }
         }

@@ -302,7 +302,7 @@ public final class DryRun {
                 findings.add(new Finding(
                         Weight.WARNING,
                         "The source's data uses " + (totalBytes >> 20)
-                                + " MiB of memory, but the disk of the spool directory has only "
+                                + " MiB of memory, but the spool directory, where sync buffers snapshots, has only "
                                 + (usableBytes >> 20) + " MiB free: the snapshots may not fit",
                         "Choose another directory with --spool, or free up disk space"));
             }

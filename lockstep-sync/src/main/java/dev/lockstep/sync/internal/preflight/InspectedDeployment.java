@@ -110,8 +110,8 @@ public record InspectedDeployment(
     }
 
     private static String describeRefusal(ServerConnection probe, Reply.Failure failure) {
-        return "Cannot determine whether " + probe.node()
-                + " is the target of another sync, which could cause a replication loop: " + failure.text()
+        return "Cannot check for a replication loop, because the sync metadata on " + probe.node()
+                + " cannot be read: " + failure.text()
                 + (failure.is(ErrorCode.NOPERM) ? ". Grant its user +hgetall and ~" + MetadataKeys.PREFIX + "*" : "");
     }
 
@@ -168,9 +168,9 @@ public record InspectedDeployment(
                 .ifPresent(copy -> findings.add(new Finding(
                         Weight.FAILS,
                         "The source is itself a copy of the target, so every write would be replicated in an"
-                                + " endless loop. First end the reverse sync with lockstep cut-over (add --source-lost"
-                                + " if its source is gone). If it has already ended, delete its leftover metadata: the"
-                                + " source's keys that begin with "
+                                + " endless loop. First end the earlier, opposite sync with lockstep cut-over (add"
+                                + " --source-lost if that sync's source is gone). If that sync has already ended,"
+                                + " delete its leftover metadata, which is in the source's keys that begin with "
                                 + copy.getKey().prefix()
                                 + ". To sync in both directions, select disjoint sets of keys",
                         "")));

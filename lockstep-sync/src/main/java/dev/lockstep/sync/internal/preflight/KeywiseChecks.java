@@ -50,8 +50,7 @@ final class KeywiseChecks {
                     Weight.WARNING,
                     "Source server " + server.address()
                             + " does not report key sizes (MEMORY USAGE), so sync will read 32 keys at a"
-                            + " time, regardless"
-                            + " of their size",
+                            + " time, regardless of their size. A batch of large keys can use a lot of memory",
                     "Grant +memory|usage if the source has large keys"));
         }
         if (!absent.isEmpty()) {

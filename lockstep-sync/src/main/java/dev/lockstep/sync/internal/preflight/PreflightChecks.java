@@ -183,9 +183,10 @@ final class PreflightChecks {
         if (isRefused.test("watch")) {
             warn(
                     message + " or watch, so a write may be applied twice after a reconnect",
-                    grantAdvice(refusedKillCommands) + ", or +watch");
+                    grantAdvice(refusedKillCommands) + ". Alternatively, grant +watch");
         } else {
-            ok(message + ", so it guards each transaction with WATCH, which adds load on the target");
+            ok(message + ", so it will use WATCH to avoid duplicate writes after a reconnect. No action is needed,"
+                    + " but this adds load on the target");
         }
     }
 
@@ -256,8 +257,8 @@ final class PreflightChecks {
             warn(
                     "The source has modules that the target lacks: " + String.join(", ", missing)
                             + ". Sync will fail at the first key that uses a data type of these modules",
-                    "Load the modules on the target, or stop using them on the source. --exclude can skip their keys,"
-                            + " but cannot filter their commands out of the replication stream");
+                    "Load the modules on the target, or stop using them on the source. Using --exclude is not enough:"
+                            + " it skips module keys, but does not filter module commands from the replication stream");
         }
     }
 
@@ -278,9 +279,8 @@ final class PreflightChecks {
                 .forEach(missing::removeAll);
         if (!missing.isEmpty()) {
             warn(
-                    "The source has search indexes that the target lacks, and they are not copied: "
-                            + String.join(", ", missing),
-                    "Create the same indexes on the target with FT.CREATE. The indexed keys are copied");
+                    "The source has search indexes that the target lacks: " + String.join(", ", missing),
+                    "Sync copies the indexed keys, but not the indexes. Create them on the target with FT.CREATE");
         }
     }
 
@@ -314,8 +314,8 @@ final class PreflightChecks {
             warn(
                     "Some data types cannot be converted from RDB version " + source.version() + " to "
                             + target.version() + ": " + String.join(", ", refusals)
-                            + ". Sync will fail if it finds such a key",
-                    "If the source has such keys, accept the loss with --lose, skip them with --exclude,"
+                            + ". Sync will fail if it finds a key of such a type",
+                    "Skip such keys with --exclude, use --lose to copy them without the unsupported data,"
                             + " or choose another target");
         }
     }
@@ -343,11 +343,12 @@ final class PreflightChecks {
         String advice = facts.isTargetSharded() && targetDatabaseCount == 1
                 ? "Select database 0 (--databases 0), map the other databases to 0 (--map-database),"
                         + " set cluster-databases on the target (Valkey 9), or copy to a non-cluster target"
-                : "Increase " + setting + " in the target's configuration, or select fewer databases (--databases)";
+                : "Increase the '" + setting
+                        + "' setting in the target's configuration, or select fewer databases (--databases)";
         if (selection.filter().isAll()) {
             fail(message, advice);
         } else {
-            unchecked(message + ". Sync will fail unless the key filters exclude all of these keys", advice);
+            unchecked(message + ". Sync will fail unless --include or --exclude filters out all of these keys", advice);
         }
     }
 
@@ -372,7 +373,8 @@ final class PreflightChecks {
                 warn(
                         "The full copy may fail: source server " + server.address() + " may buffer "
                                 + mib(bytesDuringSnapshot)
-                                + " of writes while it creates its snapshot, but closes the replication connection at "
+                                + " of writes while it creates its snapshot, and will disconnect sync if the buffer"
+                                + " exceeds "
                                 + mib(limit) + " (client-output-buffer-limit replica)",
                         "Raise the limit, or set it to 0, for the duration of the full copy");
             }
@@ -424,14 +426,16 @@ final class PreflightChecks {
                             "If you need these keys, choose another target");
                 case FAIL -> {
                     String message = "The target has " + CountText.of(targetKeys, "key")
-                            + ", but --existing fail requires it to have none";
+                            + (isPartialCopy
+                                    ? ", and --existing fail does not allow overwriting keys"
+                                    : ", but --existing fail requires it to have none");
                     String advice = selection.isAll()
                             ? "Empty the target, or use --existing replace or wipe"
                             : "Use --existing replace, which affects only the selected keys";
                     if (isPartialCopy) {
                         unchecked(
                                 message,
-                                "The copy will not start if any existing key matches the selection. " + advice);
+                                "Sync will not start if any of them is among the keys selected for copying. " + advice);
                     } else {
                         fail(message, advice);
                     }
@@ -480,7 +484,8 @@ final class PreflightChecks {
                     warn(
                             "Target server " + server.address() + " only accepts values of up to " + mib(bytes) + " ("
                                     + limit
-                                    + "). Sync splits larger collections into multiple commands, but fails on a larger string",
+                                    + "). Sync will fail if a string exceeds this limit. Larger collections are split"
+                                    + " into multiple commands",
                             "Raise the limit to at least " + (DEFAULT_MAX_BULK_BYTES >> 20) + "mb");
                 }
             }

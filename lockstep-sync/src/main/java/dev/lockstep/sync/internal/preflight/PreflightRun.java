@@ -80,7 +80,7 @@ public final class PreflightRun {
             PsyncSupport psyncSupport = probePsync();
             if (psyncSupport.verdict() == PsyncSupport.Verdict.NOT_READY && options.way == Way.AUTO) {
                 throw new RetryLaterException(
-                        psyncSupport.reason() + ". If this persists, choose the copy method with --way");
+                        psyncSupport.reason() + ". If this persists, specify --way psync or --way key-by-key");
             }
             return psyncSupport;
         });
@@ -142,7 +142,8 @@ public final class PreflightRun {
                         if (waits == 0) {
                             LOG.warn(
                                     "Waiting for target server {} to accept writes. If it was the source of a"
-                                            + " recent cut-over, its writes stay paused until the --hold time expires",
+                                            + " recent cut-over, its writes stay paused for the time set with that"
+                                            + " cut-over's --hold option",
                                     probe.node());
                         }
                     }

@@ -32,8 +32,9 @@ public final class SelectionCheck {
                 "Cannot resume with a different key selection. The target contains a copy of "
                         + (recorded == null ? KeySelection.ALL : recorded)
                         + ", but a copy of " + requested
-                        + " was requested. Only --exclude patterns may be added",
-                "Restart with the same databases and patterns, or delete the target's keys that begin with "
-                        + requested.metadataKeys().prefix() + " for a new full copy");
+                        + " was requested. When resuming, the only change allowed is adding --exclude patterns",
+                "Restart with the same databases and patterns. To start a new full copy instead, delete the saved"
+                        + " sync progress, which is in the target's keys that begin with '"
+                        + requested.metadataKeys().prefix() + "'");
     }
 }

@@ -42,8 +42,9 @@ final class SentinelTimeoutCheck {
                 if (downAfterMillis != null && Long.parseLong(downAfterMillis) < MIN_DOWN_AFTER_MILLIS) {
                     throw new OperatorNeededException(
                             "Sentinel " + sentinel.connection().node()
-                                    + " would fail over a primary whose writes are paused, because down-after-milliseconds"
-                                    + " is " + downAfterMillis + "; expected at least " + MIN_DOWN_AFTER_MILLIS
+                                    + " would start a failover while the cut-over pauses writes, because"
+                                    + " down-after-milliseconds is " + downAfterMillis
+                                    + "; expected at least " + MIN_DOWN_AFTER_MILLIS
                                     + ". For the duration of the cut-over, raise it on each sentinel: SENTINEL SET "
                                     + name
                                     + " down-after-milliseconds 30000. Or stop the writers yourself, and use lockstep"

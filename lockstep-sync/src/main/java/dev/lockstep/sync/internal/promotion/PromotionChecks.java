@@ -47,16 +47,17 @@ final class PromotionChecks {
     static List<String> refuseLiveSource(CopyProcesses processes) {
         return List.of("The source is still at least partly reachable: sync is in contact with "
                 + Objects.requireNonNullElse(processes.reachedServer(), "it")
-                + ". If each source shard has a primary, run cut-over without --source-lost, so that no"
-                + " writes are lost. Otherwise stop the application's writers, and add --ignore-live-source");
+                + ". Promoting the target now could lose writes. If each source shard has a primary, run cut-over"
+                + " without --source-lost. Otherwise stop all writes to the source, and add --ignore-live-source");
     }
 
     static List<String> refuseSilentProcesses(CopyProcesses processes) {
         return processes.silentProcesses().stream()
                 .map(process -> "The " + process
                         + " is syncing to the target, but does not report whether it can reach the source."
-                        + " It may run an older version, have control requests disabled, or be busy with"
-                        + " another cut-over. Stop that process, or add --ignore-live-source")
+                        + " The source may still be accepting writes. The process may be an older version,"
+                        + " have control requests disabled, or be busy with another cut-over. Stop that"
+                        + " process, or add --ignore-live-source to skip this check")
                 .toList();
     }
 
@@ -65,8 +66,8 @@ final class PromotionChecks {
                 ? List.of()
                 : List.of("Sync is making no progress applying the writes buffered in its spool directory ("
                         + processes.describeBacklog()
-                        + "). Fix the cause and run this command again, or add --accept-incomplete to discard"
-                        + " these writes");
+                        + "). Fix the cause and run this command again, or add --accept-incomplete to promote the"
+                        + " target without the buffered writes, which are then lost");
     }
 
     /** @param mayFinish whether a running copy is still applying its spool */
@@ -89,9 +90,9 @@ final class PromotionChecks {
         }
         if (!selection.toString().equals(KeySelection.ALL.toString())) {
             warnings.add("The target was synced with key filters or mappings (" + selection
-                    + "). Pass the same options to verify. To sync back, select only the copied keys"
-                    + " and reverse each mapping (a=b becomes b=a); otherwise all other keys on the"
-                    + " original source are deleted");
+                    + "). Use the same options with 'lockstep verify'. If you later sync back to the original"
+                    + " source, select only the copied keys and reverse each mapping (a=b becomes b=a). Otherwise"
+                    + " that sync deletes all other keys on the original source");
         }
         target.shardsWithSlots().stream()
                 .flatMap(shard -> shard.replicas().stream())

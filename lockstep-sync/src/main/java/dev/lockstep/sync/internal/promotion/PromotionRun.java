@@ -97,8 +97,8 @@ public final class PromotionRun {
             if (firstFailureNanos == null || nowNanos - attemptNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
                 firstFailureNanos = nowNanos;
             } else if (nowNanos - firstFailureNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
-                throw new SyncException("Gave up after a minute of errors from the target: " + problem
-                        + ". Do not switch the application yet. Run the command again");
+                throw new SyncException("Cannot finish promoting the target after retrying for a minute: " + problem
+                        + ". Do not switch the application to the target yet. Run the command again");
             }
             if (!problem.equals(lastProblem)) {
                 progress.accept("Waiting for the target: " + problem);
@@ -213,9 +213,9 @@ public final class PromotionRun {
             throw new SyncException("The target has no synced copy"
                     + (keys.isNamed() ? " named '" + keys.name() + "'" : "")
                     + (others.isEmpty()
-                            ? " to promote: the key " + keys.recordsKey()
-                                    + " does not exist. Check that --to and --copy-name match those of sync. If they"
-                                    + " do, the target has lost or evicted that key"
+                            ? " to promote: the sync metadata key '" + keys.recordsKey()
+                                    + "' does not exist. Use the same --to and --copy-name as for 'lockstep sync'."
+                                    + " If they already match, the target has lost or evicted that key"
                             : " to promote. Pass one of these names with --copy-name: " + String.join(", ", others)));
         }
         StandbyState state = StandbyState.read(node, keys, mark);

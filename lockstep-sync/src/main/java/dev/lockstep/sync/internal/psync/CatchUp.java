@@ -231,8 +231,8 @@ final class CatchUp implements StreamApplier.Inspector {
             recordWriter.writePhase(ShardRecord.Phase.LIVE); // spares a promotion its scan
         }
         LOG.warn(
-                "Restored the original TTLs on the target, because source shard {} has stopped sending data."
-                        + " Sync had extended them temporarily while catching up",
+                "Source shard {} has stopped sending data. Sync had extended TTLs on the target while catching up,"
+                        + " and has now restored the original TTLs so that keys expire on time",
                 session.shardNumber());
     }
 

@@ -152,7 +152,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             completeBatch(generation);
         } else if (context.nowNanos() - batchStartNanos
                 > context.timeout().plusMillis(lagMillis).toNanos()) {
-            discardValues("the replication stream has not reached the offset reported by the source");
+            discardValues("sync did not catch up with the source's replication offset in time");
         }
         if (!repaired.isEmpty()
                 && context.nowNanos() - lastPersistNanos
@@ -209,7 +209,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         try {
             translator.read(toRead).forEach(value -> pendingValues.put(value.key(), value));
         } catch (RetryLaterException e) {
-            LOG.info("Cannot read a key that must be copied again: {}; retrying shortly", e.getMessage());
+            LOG.info("Cannot read keys from the source to repair them on the target: {}; retrying", e.getMessage());
             return;
         } catch (SourceReader.ValueTooLargeException e) {
             DatabaseKey key = context.selection().toTargetKey(e.key);
@@ -224,8 +224,8 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
                 .mapToLong(SourceReader.Value::offset)
                 .summaryStatistics();
         if (offsets.getMin() < applier.enqueuedOffset()) {
-            discardValues("the source primary's offset " + offsets.getMin()
-                    + " is behind the replication stream's offset " + applier.enqueuedOffset());
+            discardValues("the values were read at replication offset " + offsets.getMin()
+                    + ", but sync is already at offset " + applier.enqueuedOffset());
         } else {
             holdOffset = offsets.getMax();
             applier.holdAfter(holdOffset);
@@ -278,7 +278,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     }
 
     private void discardValues(String reason) {
-        LOG.info("Re-reading keys that may differ on the target: {}", reason);
+        LOG.info("Postponed copying keys that may differ on the target, because {}; retrying", reason);
         release();
     }
 

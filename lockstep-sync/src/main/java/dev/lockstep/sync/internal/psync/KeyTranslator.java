@@ -104,9 +104,9 @@ final class KeyTranslator {
                         + KeyMapping.CONFLICT_ADVICE);
             }
             if (!inOtherDatabase.isEmpty()) {
-                throw new DivergenceException("the " + DatabaseKey.of(database, inOtherDatabase.get(0))
-                        + " now also exists in database " + otherDatabase
-                        + ", and both databases are mapped to the same target database");
+                throw new DivergenceException("a write to the " + DatabaseKey.of(database, inOtherDatabase.get(0))
+                        + " could overwrite the key of the same name from database " + otherDatabase
+                        + ", because both databases are mapped to the same target database");
             }
         }
     }

@@ -61,10 +61,9 @@ final class LateWriteRepairs {
 
     static void warnOfSkippedPrecaution(CopyContext context, String reason) {
         context.warnings()
-                .accept("Cannot confirm that commands such as LMOVE, SUNIONSTORE and HINCRBY had the same result on"
-                        + " source and target, because " + reason
-                        + ". If such commands use keys with a TTL, the target may differ from the source; run"
-                        + " lockstep verify");
+                .accept("The target may differ from the source if commands such as LMOVE, SUNIONSTORE or HINCRBY used"
+                        + " keys with a TTL. Sync normally copies the affected keys again, but skipped"
+                        + " some because " + reason + ". To check for differences, run lockstep verify");
     }
 
     private boolean canRead(DatabaseKey key) throws InterruptedException {

@@ -86,8 +86,8 @@ public final class PsyncCopier implements SourceCopier {
             coverage.markOrderLost(Message.verbatim(mismatchReason));
         } else {
             throw new SyncException("The target holds a copy of a different source: " + mismatchReason
-                    + ". To start a new full copy, delete the target's keys with the prefix "
-                    + context.metadataKeys().prefix());
+                    + ". To start a new full copy, delete the sync metadata on the target (all keys with the prefix '"
+                    + context.metadataKeys().prefix() + "')");
         }
         if (source.isSharded()) {
             supervisor.start();

@@ -256,8 +256,8 @@ final class ShardCopy extends CopyThread {
                     && record != null) {
                 divergenceReason.compareAndSet(
                         null,
-                        "an atomic slot migration ran on the target, which uses multiple databases, so Valkey"
-                                + " may have applied writes to the wrong database");
+                        "Valkey may have applied writes to the wrong database during an atomic slot migration"
+                                + " on the target");
             }
             if (record != null && divergenceReason.get() != null) {
                 markDiverged(store, record);

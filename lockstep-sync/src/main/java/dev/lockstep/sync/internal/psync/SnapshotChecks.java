@@ -123,7 +123,7 @@ final class SnapshotChecks {
         }
         if (hasRecordedLoss || !isSameSource(stored, primaryWhenLive)) {
             try {
-                guard.check(session.shardNumber(), "with a new replication ID", missingKeyCounter(inspector));
+                guard.check(session.shardNumber(), "a change of replication ID", missingKeyCounter(inspector));
             } catch (SourceLostDataException e) {
                 // the source may have its data back at the next start
                 session.source().abandon(generation, "the source has lost its data");

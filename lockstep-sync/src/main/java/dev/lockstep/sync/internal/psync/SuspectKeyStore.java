@@ -78,9 +78,9 @@ final class SuspectKeyStore {
         try {
             return DatabaseKey.of(Integer.parseInt(parts[1]), parts[2].getBytes(StandardCharsets.ISO_8859_1));
         } catch (NumberFormatException | IndexOutOfBoundsException e) {
-            throw new OperatorNeededException("The set " + metadataKeys.suspectKeysKey()
-                    + " on the target contains an invalid entry. To start a new full copy,"
-                    + " delete the keys with the prefix " + metadataKeys.prefix());
+            throw new OperatorNeededException("The sync metadata on the target is corrupt: the set '"
+                    + metadataKeys.suspectKeysKey() + "' contains an invalid entry. Delete the metadata (all keys with"
+                    + " the prefix '" + metadataKeys.prefix() + "'), and restart sync to start a new full copy");
         }
     }
 

@@ -103,7 +103,7 @@ final class SuspectKeys {
         if (logged.getAndIncrement() < MAX_LOGGED && !commandKeys.isEmpty()) {
             // Without the key's name, which may be a session's ID.
             LOG.info(
-                    "Unexpected result of {}: {}; copying the key again from" + " the source",
+                    "Replicated command {} had an unexpected result ({}). Sync will copy the key from the source again",
                     command.args().name(),
                     mismatch.reason());
         }
@@ -152,7 +152,8 @@ final class SuspectKeys {
             unpersisted.add(key);
             long maxKeys = maxKeys();
             if (offsetBySuspectKey.size() > maxKeys) {
-                throw new DivergenceException("more than " + maxKeys + " keys would have to be copied one by one"
+                throw new DivergenceException("more than " + maxKeys
+                        + " keys may differ from the source, too many to repair one by one"
                         + (maxKeys < MAX_KEYS ? ". A larger heap (-Xmx) raises this limit" : ""));
             }
         }

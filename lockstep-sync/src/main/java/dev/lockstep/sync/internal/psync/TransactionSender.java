@@ -239,13 +239,12 @@ final class TransactionSender {
         }
         if (refusal != null) {
             throw new OperatorNeededException(
-                    primary.address() + " rejected a command in the batch ending at replication offset "
-                            + transaction.endOffset() + ": " + refusal.text()
-                            + ". No write was skipped; fix the cause, and restart sync");
+                    "Target server " + primary.address() + " rejected a command: " + refusal.text()
+                            + ". Sync has stopped without skipping any write. Fix the cause, and restart sync");
         }
         if (outcome.execError() != null) {
             throw new DivergenceException(
-                    "the transaction ending at offset " + transaction.endOffset() + " failed: " + outcome.execError());
+                    "a transaction failed on target server " + primary.address() + " (" + outcome.execError() + ")");
         }
         suspectKeys.addReported();
         lateWrites.onCommitted(outcome.sent().checked(), outcome.sent().replies());

@@ -74,7 +74,8 @@ public final class ConvertedValue {
         if (!refused.isEmpty()) {
             throw new OperatorNeededException("the value (RDB type " + value.type().code + ") has "
                     + refused.stream().map(Loss::description).collect(Collectors.joining(" and "))
-                    + ", which the target, " + target.describe() + ", does not support. Accept the loss with "
+                    + ", which the target does not support. The target runs " + target.describe()
+                    + ". Accept the loss with "
                     + refused.stream()
                             .map(loss -> "--lose " + loss.optionValue())
                             .collect(Collectors.joining(" "))

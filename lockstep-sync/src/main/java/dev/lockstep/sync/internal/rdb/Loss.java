@@ -8,11 +8,11 @@ public enum Loss {
     /** Fields of a hash no longer expire. */
     FIELD_EXPIRY(
             "hash field TTLs",
-            "The fields expire on the target only while sync is running; after that they never" + " expire"),
+            "Sync deletes expired fields from the target. Once sync stops, the remaining fields never expire"),
     /** Members of a set no longer expire. */
     MEMBER_EXPIRY(
             "set member TTLs",
-            "The members expire on the target only while sync is running; after that they never" + " expire"),
+            "Sync deletes expired members from the target. Once sync stops, the remaining members never expire"),
     /** Entries of a stream that a consumer released with XNACK. */
     RELEASED_ENTRIES(
             "pending stream entries released by XNACK",

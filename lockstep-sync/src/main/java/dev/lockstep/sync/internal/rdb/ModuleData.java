@@ -75,8 +75,8 @@ public final class ModuleData {
                         + " copied. Recreate them on the target with FT.DICTADD";
             default ->
                 "The source has auxiliary data of module type " + type
-                        + ", which is not copied. Configure the module on the target as on the source. The"
-                        + " module's keys are copied";
+                        + ". Sync copies the module's keys, but not this data, which is stored outside them. Set up"
+                        + " the module on the target the same way as on the source";
         };
     }
 }

@@ -53,8 +53,9 @@ final class StreamBody implements PayloadBody {
         StreamScanner scanner = new StreamScanner(value.open(), true);
         scanner.skip(value.type());
         if (!scanner.hasRecordedAll()) {
-            throw new OperatorNeededException("the stream has too many groups and consumers to be converted to "
-                    + targetType + ". Leave the key out with --exclude, or copy to a newer server.");
+            throw new OperatorNeededException("the stream has too many consumer groups and consumers for sync to"
+                    + " convert it to " + targetType
+                    + ". Leave the key out with --exclude, or copy to a newer server.");
         }
         long start = withMessages ? 0 : scanner.groupsPosition();
         if (!withMessages) {

@@ -19,9 +19,9 @@ final class UnknownOpcodes {
                                 + UPGRADE;
             case 242 ->
                 format.isValkey()
-                        ? "opcode 242, a command embedded in the snapshot. Valkey 9.2 sends these only on request, and"
-                                + " sync did not request them. Connect to the source directly,"
-                                + " without a proxy."
+                        ? "opcode 242, a command embedded in the snapshot. Sync does not support embedded commands"
+                                + " and did not request them, so a proxy may have done so. Connect to the source"
+                                + " directly."
                         : unknown(code, format);
             case 246 -> "opcode 246, a function library written by a release candidate of Redis 7.0. " + UPGRADE;
             default -> unknown(code, format);

@@ -83,7 +83,7 @@ final class ValueCommands {
             case SET -> "SADD";
             case SORTED_SET -> "ZADD";
             case HASH -> "HSET";
-            case STRING -> throw tooLarge("it cannot be written in parts, because the limit also applies to APPEND");
+            case STRING -> throw tooLarge("APPEND cannot build a string larger than that limit");
             case STREAM, OTHER -> throw tooLarge("this type cannot be written in parts");
         };
     }

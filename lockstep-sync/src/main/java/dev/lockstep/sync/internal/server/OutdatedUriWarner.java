@@ -43,9 +43,10 @@ final class OutdatedUriWarner implements TopologyListener {
         return ShardNodes.formerPrimaries(shard, seeds)
                 .findFirst()
                 .map(former -> former.reachable()
-                        ? former.address() + " is responding as a primary again, but this command has switched to "
+                        ? former.address() + " is responding as a primary again, but Lockstep has switched to "
                                 + primary.address() + ". If your application uses " + former.address()
-                                + ", restart this command now. Otherwise make " + former.address() + " a replica"
+                                + ", restart this Lockstep process now. Otherwise make " + former.address()
+                                + " a replica of " + primary.address()
                         : primary.address() + " was promoted in place of " + former.address()
                                 + ". Update the URI to point to the new primary before the next start")
                 .orElse("");

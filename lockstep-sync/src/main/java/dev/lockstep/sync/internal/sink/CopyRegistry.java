@@ -85,8 +85,8 @@ public final class CopyRegistry {
                 return entries.isEmpty()
                         ? null
                         : "The target is used by other syncs (--copy-name " + String.join(", ", entries.keySet())
-                                + "), whose keys this sync could delete. Give this sync its own --copy-name. If the"
-                                + " other syncs are no longer used, " + removalAdvice(entries.keySet());
+                                + "). Without a name, this sync could delete their keys. Give it its own --copy-name."
+                                + " If the other syncs are no longer used, " + removalAdvice(entries.keySet());
             }
             if (hasUnnamed) {
                 return "Cannot use --copy-name: the target is used by another sync that has no name. Stop the other"
@@ -98,9 +98,10 @@ public final class CopyRegistry {
                 String example = SelectionOverlap.findCollision(selection, selectionOf(name, other));
                 if (example != null) {
                     return "The sync '" + metadataKeys.name() + "' could write the same keys as the sync '" + name
-                            + "' (" + other + "): " + example + ". Separate them with a prefix (--map-prefix ="
-                            + metadataKeys.name()
-                            + ":), with --databases and --map-database, or with --include and --exclude. If '" + name
+                            + "', which copies " + other + ". For example, " + example
+                            + ". Prefix this sync's keys with --map-prefix '=" + metadataKeys.name()
+                            + ":', use separate databases with --databases and --map-database, or select different keys"
+                            + " with --include and --exclude. If '" + name
                             + "' is no longer used, " + removalAdvice(Set.of(name));
                 }
             }

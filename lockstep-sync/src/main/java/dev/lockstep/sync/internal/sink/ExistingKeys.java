@@ -64,16 +64,16 @@ public final class ExistingKeys {
         if (counter.hasStagedKeys) {
             context.warnings()
                     .accept("An interrupted restore or file import has left temporary keys (lockstep:load:*) on the"
-                            + " target. Run that command again to remove them");
+                            + " target. To remove them, run the restore or import again");
         }
         if (counter.example != null) {
             throw new SyncException("The target already has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
                     + String.format(Locale.ROOT, "%,d", counter.keys) + (counter.keys == 1 ? " key" : " keys")
                     + ", such as '" + counter.example + "' (database " + counter.database + "), " + operation.origin
-                    + ". With --existing fail, the target must not have such keys. "
+                    + ". Existing keys are an error with --existing fail. "
                     + (context.selection().isAll()
                             ? "Empty the target, or use --existing replace (deletes keys that are not in the source)"
-                                    + " or --existing wipe"
+                                    + " or --existing wipe (deletes all keys first)"
                             : "Use --existing replace, which replaces the selected keys and leaves all others unchanged")
                     + operation.advice);
         }
@@ -154,7 +154,7 @@ public final class ExistingKeys {
         }
         context.warnings()
                 .accept("--existing wipe also deletes target keys outside the selection (" + countText
-                        + "). Use --existing replace to keep them");
+                        + "). To keep the keys that you did not select, use --existing replace instead");
     }
 
     /**

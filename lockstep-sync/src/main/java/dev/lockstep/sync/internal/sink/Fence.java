@@ -88,11 +88,12 @@ public final class Fence {
         for (TargetNode primary : fenceFormerWriters(writer)) {
             String refusal = usesPermits ? permits.enforce(writer, primary, writer.clientName()) : null;
             if (refusal != null) {
-                warnings.accept("Target node " + primary.address()
-                        + " rejects CLIENT LIST or CLIENT KILL, and " + refusal
-                        + ". After a reconnect, a delayed write from the old connection may therefore be applied"
-                        + " twice or overwrite a newer value. Grant either +client|list +client|kill or +watch."
-                        + " If you cannot, run lockstep verify after each lost connection");
+                warnings.accept(
+                        "Target node " + primary.address()
+                                + " rejects CLIENT LIST or CLIENT KILL, and " + refusal
+                                + ". After a reconnect, a delayed write from the old connection may therefore be applied"
+                                + " twice or overwrite a newer value. Grant the target user +client|list and"
+                                + " +client|kill, or else +watch. If you cannot, run lockstep verify after each lost connection");
             }
         }
     }
@@ -153,7 +154,7 @@ public final class Fence {
             if (name != null && id != null && lease.isOfThisCopy(name) && isFormerWriter(name)) {
                 kills.add(kill(id));
                 if (!mayKill && !name.contains(WRITER_NUMBER_SEPARATOR)) {
-                    warnOfLateWrites(node, "the connection " + name + " of an older Lockstep version");
+                    warnOfLateWrites(node, "connection '" + name + "', opened by an older Lockstep version");
                 }
             }
         }
@@ -169,7 +170,8 @@ public final class Fence {
 
     private void warnOfLateWrites(ServerConnection node, String connection) {
         warnings.accept("Target node " + node + " rejects CLIENT KILL, so it may still execute writes from "
-                + connection + ". Run lockstep verify once that connection has closed on the server");
+                + connection + ". These writes could overwrite newer data. Run lockstep verify once that connection"
+                + " has closed on the server");
     }
 
     private static RespCommand kill(String id) {

@@ -57,8 +57,8 @@ public final class FunctionLibraries {
         Set<String> known = new HashSet<>();
         for (String name : names) {
             if (name == null) {
-                LOG.warn("Not deleting function libraries that exist only on the target: cannot determine the name of"
-                        + " a library on the source");
+                LOG.warn("Cannot read the name of a function library in the source's snapshot. The target may"
+                        + " therefore keep libraries that the source does not have; check with FUNCTION LIST");
                 return;
             }
             known.add(name);
@@ -87,7 +87,10 @@ public final class FunctionLibraries {
         try {
             libraries = node.call("FUNCTION", "LIST").elements();
         } catch (OperatorNeededException e) {
-            LOG.warn("Not deleting function libraries that exist only on the target: {}", e.getMessage());
+            LOG.warn(
+                    "Cannot list the target's function libraries, so any that the source does not have will"
+                            + " not be deleted: {}",
+                    e.getMessage());
             return names;
         }
         for (Reply library : libraries) {

@@ -39,10 +39,9 @@ public final class LargeKeyFailures {
         throw new OperatorNeededException(
                 "Cannot copy the " + keyDescription + " after " + MAX_ATTEMPTS + " attempts; last error: "
                         + cause.getMessage()
-                        + ". If the server needs more time for this value, raise the timeout in its URI. If it"
-                        + " closes the connection, raise its client-output-buffer-limit (source), or its"
-                        + " client-query-buffer-limit and proto-max-bulk-len (target). Or skip the key with"
-                        + " --exclude");
+                        + ". If a server timed out, raise the timeout in its URI. If the source closed the connection,"
+                        + " raise its client-output-buffer-limit. If the target closed it, raise its"
+                        + " client-query-buffer-limit and proto-max-bulk-len. Or skip the key with --exclude");
     }
 
     public void recordSuccess(DatabaseKey key) {

@@ -163,7 +163,9 @@ public final class LeaseKeeper implements AutoCloseable {
                 context.fence().revokeOwnPermits(context);
             }
         } catch (RetryLaterException | RuntimeException e) {
-            LOG.info("Cannot release the lease (write lock) on the target, so it will expire: {}", e.getMessage());
+            LOG.info(
+                    "Cannot release the lease (write lock) on the target: {}. It will expire automatically",
+                    e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } finally {

@@ -85,7 +85,7 @@ final class Permits {
                 return "it also rejects " + probe.get(i).name();
             }
         }
-        return replies.get(replies.size() - 1) instanceof Reply.Nil ? null : "its WATCH does not abort a transaction";
+        return replies.get(replies.size() - 1) instanceof Reply.Nil ? null : "its WATCH support is incomplete";
     }
 
     private RespCommand registerCommand(String permit, String writer) {

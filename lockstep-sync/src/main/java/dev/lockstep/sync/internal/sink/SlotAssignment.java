@@ -71,7 +71,8 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
         String memberOptions = sharedOptionsOf(options);
         return sharedOptions.equals(memberOptions)
                 ? null
-                : "with the options (" + sharedOptions + "), but this process (--member " + member + ") has ("
+                : "with different options. That process has (" + sharedOptions
+                        + "), but this process with --member " + member + " has ("
                         + memberOptions + ")";
     }
 

@@ -140,7 +140,7 @@ public final class SourceLossGuard {
     /**
      * Call it before any of the suspect's data is written to the target.
      *
-     * @param restartDescription how the source has come back, as words for the message
+     * @param restartDescription what happened to the source, as a noun phrase for the message
      * @throws SourceLostDataException if it lacks more than half of the target's keys, or did at an earlier check
      */
     public void check(int shard, String restartDescription, SuspectShard suspect)
@@ -153,8 +153,8 @@ public final class SourceLossGuard {
             if (2 * keys.missingAtSource() <= keys.total()) {
                 if (keys.missingAtSource() > 0) {
                     LOG.warn(
-                            "The source came back {}, and is missing {} of the {} keys that the target holds for"
-                                    + " the shard. Sync will delete these keys from the target, and discard any other"
+                            "After {}, the source is missing {} of the {} keys that the target holds for this"
+                                    + " shard. Sync will delete the missing keys from the target too, and undo any other"
                                     + " writes that the source has lost",
                             restartDescription,
                             keys.missingAtSource(),
@@ -167,7 +167,7 @@ public final class SourceLossGuard {
         }
         throw new SourceLostDataException(String.format(
                 Locale.ROOT,
-                "The source %s has lost its data: it came back %s. Syncing would delete %,d of the %,d"
+                "The source %s has lost its data after %s. Syncing would delete %,d of the %,d"
                         + " keys that the target holds for the shard, so nothing was changed. If you need those"
                         + " keys, move the application to the target, or restore the source. Once the source has"
                         + " the data you want, restart sync with"

@@ -177,7 +177,7 @@ public final class TargetLease {
                     + (options.member.isOnly() ? "" : ", or give this process a different --member index"));
         }
         if (isRenewed) {
-            LOG.info("Waiting for another sync process ({}) to prepare the target", holder);
+            LOG.info("Waiting for sync {} to prepare the target", holder);
         }
         Thread.sleep(LeaseRenewalDetector.POLL_MILLIS);
     }

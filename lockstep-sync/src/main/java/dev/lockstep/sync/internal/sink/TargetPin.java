@@ -64,8 +64,8 @@ public final class TargetPin {
             return null;
         } catch (IOException e) {
             throw new OperatorNeededException(
-                    "Cannot read the file " + file + ", which pins the target's identity: " + e
-                            + ". Check which server the target address points to, then delete the file",
+                    "Cannot read the --pin-target file " + file + ": " + e
+                            + ". Make sure that the target address points to the right server, then delete the file",
                     e);
         }
     }
@@ -83,7 +83,9 @@ public final class TargetPin {
                         .elements()
                         .isEmpty()) {
             return "The target URI lists servers of different deployments: " + node
-                    + " holds keys, and is not in the same deployment as " + strays
+                    + " holds keys, and is not in the same deployment as "
+                    + String.join(
+                            ", ", strays.stream().map(NodeAddress::toString).toList())
                     + ". --pin-target requires a single deployment. Remove the wrong addresses from the"
                     + " target URI";
         }
@@ -139,7 +141,7 @@ public final class TargetPin {
             pinned = latest;
             saveFailed = false;
         } catch (IOException e) {
-            String message = "Cannot write the file " + file + ", which pins the target's identity: " + e
+            String message = "Cannot write the --pin-target file " + file + ": " + e
                     + ". Free up disk space, or choose another --spool";
             if (pinned == null) {
                 throw new OperatorNeededException(message, e);

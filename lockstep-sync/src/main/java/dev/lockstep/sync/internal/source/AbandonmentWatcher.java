@@ -121,7 +121,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
             }
             poll();
         } catch (RuntimeException e) { // one odd reply must not freeze the verdict
-            LOG.warn("Cannot check whether the application has moved to another primary: {}", e.toString());
+            LOG.warn("Cannot check whether the application has moved to another primary: {}; retrying", e.toString());
         }
     }
 

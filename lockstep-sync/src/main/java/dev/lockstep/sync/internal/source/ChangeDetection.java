@@ -116,8 +116,9 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
                 "Changed keys are detected with keyspace events (" + fallbackReason + ")"
                         + (certain
                                 ? ""
-                                : ". Cannot check whether the source's notify-keyspace-events includes E and A, so all"
-                                        + " keys are rescanned continuously until events are confirmed to cover every change");
+                                : ". Cannot check whether the source's notify-keyspace-events includes E and A. Until"
+                                        + " Lockstep has confirmed that every change produces an event, it also rescans all keys"
+                                        + " continuously");
             case NONE ->
                 "Changed keys cannot be detected (" + fallbackReason
                         + "), so all keys are rescanned continuously, and the target lags by one full scan";

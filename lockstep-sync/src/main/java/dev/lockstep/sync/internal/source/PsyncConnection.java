@@ -325,8 +325,9 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         Generation before = generation;
         String reason = before == null
                 ? "the spool directory has no replication stream to resume"
-                : node + " rejected a partial resync of " + before + " and started a full resync with replication ID "
-                        + replicationId.substring(0, 8) + " at offset " + offset;
+                : node + " rejected a partial resync from offset " + before.endOffset()
+                        + " and started a full resync with replication ID " + replicationId.substring(0, 8)
+                        + " at offset " + offset;
         receivingSnapshot = true;
         Generation newGeneration = spool.beginCopy(replicationId, offset);
         generation = newGeneration;

@@ -26,8 +26,8 @@ final class PsyncRefusal {
     }
 
     static String legacySyncReply(NodeAddress node) {
-        return node + " sent a snapshot without a replication offset, as for the legacy SYNC command;"
-                + " expected +FULLRESYNC. This happens when PSYNC is renamed with rename-command. Remove"
+        return node + " treated PSYNC as the legacy SYNC command and sent no replication offset, so Lockstep cannot"
+                + " replicate from it. This happens when PSYNC is renamed with rename-command. Remove"
                 + " --psync-command to copy key by key, or restore the command's original name";
     }
 

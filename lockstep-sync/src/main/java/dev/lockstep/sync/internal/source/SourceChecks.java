@@ -108,7 +108,8 @@ public final class SourceChecks {
                                 Weight.WARNING,
                                 "Source node " + server.address()
                                         + " has a new replication ID, so sync will make a full copy. If the source has"
-                                        + " lost most of its keys, sync will stop and keep them on the target",
+                                        + " lost most of its keys, sync will stop instead of deleting them from the"
+                                        + " target",
                                 advice));
     }
 
@@ -124,8 +125,8 @@ public final class SourceChecks {
         return Optional.of(new Finding(
                 diskless.equals("no") && server.number("connected_slaves") == 0 ? Weight.FAILS : Weight.WARNING,
                 "Source node " + server.address()
-                        + " failed to save its last snapshot (rdb_last_bgsave_status:err), and a full copy"
-                        + " requires one",
+                        + " failed to save its last snapshot (rdb_last_bgsave_status:err), so the snapshot for"
+                        + " the full copy may fail too",
                 "See the server's log. Make sure that its directory (CONFIG GET dir) is writable and"
                         + " has free space, and run BGSAVE; or set " + DISKLESS + " to yes"));
     }

@@ -77,7 +77,8 @@ public final class SourceNodes implements AutoCloseable {
             return new SlotsAtPosition(slotFilter == null ? slots : slots.restrictedTo(slotFilter), position);
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
-                    "Cannot parse the reply of source shard " + shard + ": " + e.getMessage(), e);
+                    "Cannot parse the CLUSTER NODES or INFO reply from source shard " + shard + ": " + e.getMessage(),
+                    e);
         }
     }
 

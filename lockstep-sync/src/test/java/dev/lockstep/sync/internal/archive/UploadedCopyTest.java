@@ -113,7 +113,7 @@ class UploadedCopyTest {
         new ClosedFileUploader(folder, false, waitsForTheWarning, Duration.ofMillis(50), Clock.systemUTC(), warnings)
                 .compressAndUpload(BackupFolder.open(folder), new FileId(0, ""));
 
-        assertThat(warned).content().contains("base.rdb has been running for");
+        assertThat(warned).content().contains("base.rdb' has been running for");
     }
 
     @ParameterizedTest

@@ -219,7 +219,7 @@ class PsyncSourceIT {
                 Generation old = received.current();
                 received.awaitTold("arrived", 1);
                 Generation now = received.awaitCaughtUp(servers.primary());
-                assertThat(received.reported.get(0)).contains("rejected a partial resync of generation-000001");
+                assertThat(received.reported.get(0)).contains("rejected a partial resync from offset ");
                 assertThat(now).isNotSameAs(old);
                 assertThat(now.origin().offset()).isGreaterThan(old.endOffset());
                 assertThat(Received.units(old))

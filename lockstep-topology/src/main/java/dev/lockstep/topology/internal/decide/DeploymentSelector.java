@@ -225,8 +225,9 @@ public final class DeploymentSelector {
             warnings.accept(
                     selected.countShared(formerIds) > 0
                             ? "switching back to the previous deployment at " + selected.addresses
-                                    + ", which is reachable again. It is missing the writes made since Lockstep switched away from it"
-                            : "all servers of the current deployment have been replaced, or unreachable for "
+                                    + ", which is reachable again. That deployment is missing the writes made"
+                                    + " since Lockstep switched away from it"
+                            : "all servers of the current deployment have been replaced or have been unreachable for "
                                     + SILENCE.toSeconds()
                                     + " s. Switching to the new deployment at " + selected.addresses
                                     + ". If the servers were not replaced on purpose, correct the URI and restart"

@@ -83,7 +83,7 @@ public record PrimaryDecision(
                     majority.epoch(),
                     observations,
                     nowNanos,
-                    "a majority of the sentinels or cluster nodes report it as the primary in a newer epoch");
+                    "a majority of the sentinels or cluster nodes report the new primary in a newer epoch");
         }
         // Rule 2.
         NodeState current = observations.node(previous.primary());
@@ -199,7 +199,7 @@ public record PrimaryDecision(
                     newest.epoch(),
                     observations,
                     nowNanos,
-                    "a server reports it as the primary in a newer epoch");
+                    "a sentinel or cluster node reports the new primary in a newer epoch");
         }
         // Rule 3b. The former primary is a replica now. Find the node that it follows, by replication ID or else by
         // address.
@@ -225,7 +225,7 @@ public record PrimaryDecision(
                                     previous.epoch(),
                                     observations,
                                     nowNanos,
-                                    "the former primary now replicates from it");
+                                    "the former primary now replicates from the new one");
                 }
             }
         }
@@ -252,7 +252,7 @@ public record PrimaryDecision(
                         previous.epoch(),
                         observations,
                         nowNanos,
-                        "it continues the former primary's replication history");
+                        "the new primary continues the former primary's replication history");
     }
 
     /**
@@ -283,8 +283,8 @@ public record PrimaryDecision(
                         observations,
                         nowNanos,
                         historyKnown
-                                ? "it has the same replication history"
-                                : "it reports the primary role and has no conflicting replication history"))
+                                ? "the new address reaches a primary with the same replication history"
+                                : "the new address reaches a primary with no conflicting replication history"))
                 .orElse(null);
     }
 

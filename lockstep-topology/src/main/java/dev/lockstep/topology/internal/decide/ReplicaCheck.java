@@ -32,8 +32,8 @@ public final class ReplicaCheck {
                 .position()
                 .replicationId()
                 .equals(primaryInfo.position().replicationId())) {
-            return "has a different replication ID (" + replicaInfo.position().brief() + ") than its primary ("
-                    + primaryInfo.position().brief() + "); wait until it is in sync";
+            return "has a different replication ID (" + replicaInfo.position().replicationId() + ") than its primary ("
+                    + primaryInfo.position().replicationId() + "); wait until it is in sync";
         }
         long lagBytes = primaryInfo.position().offset() - replicaInfo.position().offset();
         return lagBytes > MAX_LAG_BYTES

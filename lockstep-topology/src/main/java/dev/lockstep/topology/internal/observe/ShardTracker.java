@@ -314,7 +314,7 @@ final class ShardTracker {
     private String demotionReason() {
         NodeProbe probe = members.get(accepted.primary());
         return probe != null && probe.state().hasPrimaryRole()
-                ? "points to a primary with an unrelated replication history"
+                ? "now points to a server with an unrelated replication history"
                 : "is now a replica";
     }
 

@@ -155,8 +155,8 @@ public final class TopologyTracker {
         if (differs) {
             suspect(
                     node,
-                    "a connection reported role " + reported.role() + " at replication position "
-                            + reported.position().brief());
+                    "a connection reported role " + reported.role() + " at replication offset "
+                            + reported.position().offset());
         }
     }
 

@@ -121,7 +121,10 @@ public final class WatcherLoop implements AutoCloseable {
                 await(runDueCycles());
             }
         } catch (Error e) {
-            LOG.error("Lockstep has stopped watching the topology", e);
+            LOG.error(
+                    "Lockstep has stopped watching the topology after a fatal error, so failovers will not be"
+                            + " detected. Restart the application",
+                    e);
             registrations.forEach(registration -> registration.onFatalError.accept(e));
             throw e;
         }

@@ -51,8 +51,8 @@ final class ClusterSwitchover {
     private static final String LATE_TAKEOVER_HINT =
             "The replica may still complete the failover later, without data loss; check its log";
     private static final String VOTE_INTERVAL_HINT =
-            "Primaries vote on a failover of the same shard at most once per 2 x"
-                    + " cluster-node-timeout; if the shard failed over recently, retry later. ";
+            "If the shard failed over recently, retry later: Redis Cluster waits 2 x cluster-node-timeout"
+                    + " between votes on failovers of the same shard. ";
 
     /** Provides the connections, the current topology, and {@code await}, which polls a condition and returns false on timeout. */
     private final SwitchoverContext context;
@@ -98,7 +98,8 @@ final class ClusterSwitchover {
                 voters.stream().filter(ClusterSwitchover::hasReachablePrimary).count();
         if (reachableCount * 2 <= voters.size()) {
             throw SwitchoverErrors.refused("only " + reachableCount + " of " + voters.size()
-                    + " primaries are reachable, but a majority must vote; restore the unreachable primaries");
+                    + " primaries are reachable, but a majority must vote for the promotion;"
+                    + " restore the unreachable primaries");
         }
     }
 
@@ -113,7 +114,7 @@ final class ClusterSwitchover {
                 return shards.get(0);
             }
             throw SwitchoverErrors.refused("the cluster has " + shards.size()
-                    + " shards; specify the replica to promote: " + describeReplicas(shards));
+                    + " shards; specify the replica to promote, one of " + describeReplicas(shards));
         }
         for (Shard shard : shards) {
             if (shard.primary() != null && shard.primary().address().equals(requestedTarget)) {
@@ -124,7 +125,7 @@ final class ClusterSwitchover {
             }
         }
         throw SwitchoverErrors.refused(
-                requestedTarget + " is not a replica of the cluster; its replicas are " + describeReplicas(shards));
+                requestedTarget + " is not a replica of the cluster; specify one of " + describeReplicas(shards));
     }
 
     private static String describeReplicas(List<Shard> shards) {
@@ -172,7 +173,8 @@ final class ClusterSwitchover {
             throw SwitchoverErrors.refused(
                     objection != null
                             ? "replica " + target + " " + objection
-                            : oldPrimary + " reports that it is a replica");
+                            : "the expected primary " + oldPrimary
+                                    + " reports that it is a replica; a failover may have just occurred");
         }
         // Throws if a node's masteruser and masterauth would be rejected by the target.
         String uncheckedReason =
@@ -276,8 +278,8 @@ final class ClusterSwitchover {
                     ? List.of()
                     : SlotMigration.parseRunning(connection.executeForNested(command.toArray(String[]::new)));
         } catch (RedisCommandExecutionException | IllegalArgumentException e) {
-            context.warn(
-                    "Cannot check for atomic slot migrations, which the switchover would abort: " + e.getMessage());
+            context.warn("Cannot check for atomic slot migrations on " + primary + ": " + e.getMessage()
+                    + ". If one is in progress, the switchover will abort it");
             return List.of();
         }
     }
@@ -324,7 +326,8 @@ final class ClusterSwitchover {
         return stillPrimary
                 ? SwitchoverErrors.leftUnchanged(message + oldPrimary + " remains the primary, and no data was lost. "
                         + VOTE_INTERVAL_HINT + LATE_TAKEOVER_HINT)
-                : SwitchoverErrors.leftChanged(message + oldPrimary
-                        + " does not report the primary role either. Check the logs of both servers");
+                : SwitchoverErrors.leftChanged(message + "the old primary " + oldPrimary
+                        + " does not report the primary role either, so the shard may have no primary."
+                        + " Check the logs of both servers");
     }
 }

@@ -99,11 +99,12 @@ final class Handover {
                     + " ms after writes were paused: " + describePositions(poll.infoByNode(), finalPosition)
                     + "; retry when the replication lag is lower");
         }
-        context.reportProgress("Writes are paused at offset " + finalPosition.brief()
+        context.reportProgress("Writes are paused at offset " + finalPosition.offset()
                 + ", and all replicas have caught up. Starting the failover ...");
         context.checkNotCancelled();
         if (context.nowNanos() - pausedAtNanos > MAX_DELAY_BEFORE_FAILOVER.toNanos()) {
-            throw failure("this process stalled for too long while writes were paused; try again");
+            throw failure("this process stalled for too long after pausing writes, so it did not start the failover;"
+                    + " try again");
         }
         Map.Entry<NodeAddress, ReplicationInfo> newPrimary = promoteReplica(finalPosition);
         demoteOldPrimary(newPrimary.getKey());
@@ -122,7 +123,8 @@ final class Handover {
             setPingPeriod(periodSeconds); // checks the permission
         } catch (RedisCommandExecutionException e) {
             LOG.info(
-                    "Cannot raise {} on {} ({}); continuing the switchover with the current value",
+                    "Cannot raise {} on {} ({}); continuing the switchover with the current value."
+                            + " The old primary may need a full resync afterwards",
                     PING_PERIOD_SETTING,
                     oldPrimary,
                     e.getMessage());
@@ -289,8 +291,9 @@ final class Handover {
         undo.discardLast();
         failure = context.retry(DEMOTION_TIMEOUT, () -> oldPrimary.execute("CLIENT", "UNPAUSE"));
         if (failure != null) {
-            remarks.add("Cannot unpause the old primary, so writes blocked there will wait for up to "
-                    + WRITE_PAUSE.toSeconds() + " s before they are rejected: " + failure.getMessage());
+            remarks.add("Cannot unpause the old primary " + group.primary() + ": " + failure.getMessage()
+                    + ". Writes sent to that server will block for up to " + WRITE_PAUSE.toSeconds()
+                    + " s, and then be rejected");
         }
         String periodSeconds = originalPingPeriodSeconds;
         if (periodSeconds != null) {
@@ -308,8 +311,8 @@ final class Handover {
                     + ". The replica probably restarted with less data just before its promotion");
         }
         if (decision.target() != null && !decision.target().equals(to)) {
-            remarks.add("The sentinels chose " + to + " instead of " + decision.target()
-                    + "; that replica was also fully in sync");
+            remarks.add("The sentinels promoted " + to + " instead of the requested replica " + decision.target()
+                    + ". The promoted replica was fully in sync");
         }
         return new Switchover(
                 group.name(),
@@ -329,14 +332,15 @@ final class Handover {
             RewriteRisk.assess(oldPrimary)
                     .ifPresentOrElse(
                             risk -> context.warn("Skipped CONFIG REWRITE on the old primary " + group.primary()
-                                    + ": after a rewrite, " + risk
-                                    + ". Set replicaof in its configuration file to the new primary, or the"
-                                    + " server will restart as a primary until the sentinels demote it and"
+                                    + ". After a rewrite, " + risk
+                                    + ". Set replicaof in its configuration file to the new primary. Otherwise the"
+                                    + " server will restart as a primary, until the sentinels demote it and"
                                     + " rewrite the file"),
                             () -> oldPrimary.execute("CONFIG", "REWRITE"));
         } catch (RedisException e) {
             LOG.info(
-                    "The configuration file of {} could not be rewritten and still configures it as a primary: {}",
+                    "Cannot rewrite the configuration file of the old primary {}: {}. Set replicaof in that file, or"
+                            + " the server will restart as a primary",
                     oldPrimary,
                     e.getMessage());
         }

@@ -262,8 +262,8 @@ final class SentinelSwitchover {
                             .toList());
         }
         if (uncheckedReason != null) {
-            context.reportProgress(
-                    "Cannot check in advance that all nodes can authenticate to the new primary: " + uncheckedReason);
+            context.reportProgress("Cannot check in advance that all nodes can authenticate to the new primary: "
+                    + uncheckedReason + ". Continuing without this check");
         }
     }
 
@@ -293,7 +293,8 @@ final class SentinelSwitchover {
                     RewriteRisk.assess(context.dataNode(replica))
                             .ifPresent(risk -> context.warn("The sentinels will run CONFIG REWRITE on " + replica
                                     + ", as in any failover. After a rewrite, " + risk
-                                    + ". Remove any duplicate declarations before restarting the server"));
+                                    + ". The rewrite copies such declarations into the main configuration file, so"
+                                    + " remove the duplicates before you restart the server"));
                 }
             } catch (RedisException e) {
                 LOG.info("Cannot determine whether CONFIG REWRITE is safe on {}: {}", replica, e.getMessage());
@@ -316,8 +317,8 @@ final class SentinelSwitchover {
                         == 1);
         if (!alone) {
             throw SwitchoverErrors.refused(
-                    "another switchover is in progress: " + group.primary() + " has several connections named "
-                            + SwitchoverContext.CLIENT_NAME + " (CLIENT LIST); wait for it to finish");
+                    "another switchover is in progress. Wait for it to finish. Its connection is named '"
+                            + SwitchoverContext.CLIENT_NAME + "' in CLIENT LIST on " + group.primary());
         }
     }
 
@@ -346,8 +347,9 @@ final class SentinelSwitchover {
                     .allMatch(sentinel -> reportsPriorities(sentinel, decision, expectedPriorities));
         });
         if (!propagated) {
-            throw new RedisException("not all sentinels picked up the replica priorities " + expectedPriorities
-                    + " within " + PRIORITY_PROPAGATION_TIMEOUT.toSeconds() + " s");
+            throw new RedisException("not all sentinels picked up the temporary replica-priority settings for"
+                    + " promoting " + decision.target() + " within " + PRIORITY_PROPAGATION_TIMEOUT.toSeconds()
+                    + " s");
         }
     }
 
@@ -381,7 +383,8 @@ final class SentinelSwitchover {
                 context.dataNode(replica).execute("CONFIG", "REWRITE");
             } catch (RedisException e) {
                 LOG.info(
-                        "The configuration file of {} may still contain the temporary replica-priority: {}",
+                        "Cannot rewrite the configuration file of {}: {}. Check replica-priority in that file, which"
+                                + " may still have the temporary value from the switchover",
                         replica,
                         e.getMessage());
             }

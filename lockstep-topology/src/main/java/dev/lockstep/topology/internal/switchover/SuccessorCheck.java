@@ -65,7 +65,7 @@ final class SuccessorCheck {
             throw SwitchoverErrors.refused(
                     String.join("; ", objections)
                             + ". To proceed anyway, add --accept-differences (in Java: acceptDifferences)"
-                            + ". For a permanent fix, run lockstep doctor. For a temporary fix (lost when the"
+                            + ". To see a permanent fix, run lockstep doctor. For a temporary fix (lost when the"
                             + " server restarts), run these commands",
                     fixCommands);
         }
@@ -106,9 +106,8 @@ final class SuccessorCheck {
             String message = "user " + user + " would be unable to authenticate to " + candidate.address
                     + " with the credentials that work on " + current.address + " (ACL users are not replicated)";
             if (idle.contains(user)) {
-                context.warn(
-                        message
-                                + ", but the user is not currently connected. Run lockstep doctor for the command that copies the user");
+                context.warn(message + ". No client is connected as this user, so this does not block the switchover."
+                        + " Run lockstep doctor for the command that copies the user");
             } else {
                 String copyCommand = current.usersAndModules.copyUser(cli, user, current.address, candidate.address);
                 boolean hasQuote = current.usersAndModules.usersWithQuotes().contains(user);
@@ -152,8 +151,8 @@ final class SuccessorCheck {
         if (maxMemoryBytes > 0
                 && usedBytes > maxMemoryBytes
                 && (primaryMaxMemoryBytes == 0 || primaryMaxMemoryBytes > maxMemoryBytes)) {
-            objections.add(candidate.address + " would evict keys or reject writes immediately: it uses " + usedBytes
-                    + " bytes, and its maxmemory is " + maxMemoryBytes);
+            objections.add(candidate.address + " would evict keys or reject writes once promoted, because it uses "
+                    + usedBytes + " bytes and its maxmemory is only " + maxMemoryBytes);
             fixCommands.add(
                     ShellText.decision(cli.at(candidate.address, "CONFIG SET maxmemory " + primaryMaxMemoryBytes)));
         }
@@ -171,7 +170,7 @@ final class SuccessorCheck {
             String primaryValue = current.settings.get(name);
             String candidateValue = candidate.settings.get(name);
             if (primaryValue != null && candidateValue != null && !primaryValue.equals(candidateValue)) {
-                differences.add(name + " is '" + candidateValue + "', not '" + primaryValue + "'");
+                differences.add(name + " is '" + candidateValue + "', not '" + primaryValue + "' as on the primary");
             }
         }
         if (!differences.isEmpty()) {

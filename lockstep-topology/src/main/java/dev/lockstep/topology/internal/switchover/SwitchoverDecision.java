@@ -85,7 +85,8 @@ record SwitchoverDecision(
                 throw SwitchoverErrors.refused(
                         "sentinel " + sentinel.address() + " reports these flags for the primary: "
                                 + String.join(", ", new TreeSet<>(sentinel.flags()))
-                                + "; expected only master. Retry when the other flags have cleared");
+                                + ". A healthy primary has only the flag 'master'. Retry when the other flags"
+                                + " have cleared");
             }
         }
     }
@@ -101,7 +102,7 @@ record SwitchoverDecision(
         if (info == null || info.role() != Role.PRIMARY) {
             throw SwitchoverErrors.refused("the primary " + group.primary() + " "
                     + (info == null ? "is unreachable" : "reports that it is a replica")
-                    + "; this requires a failover, not a switchover");
+                    + ". A switchover requires a working primary; wait for the sentinels to fail over, then retry");
         }
     }
 
@@ -114,12 +115,18 @@ record SwitchoverDecision(
                         || group.announcedAddress(replica).equals(requestedTarget))
                 .findFirst()
                 .orElseThrow(() -> SwitchoverErrors.refused(requestedTarget + " is not a known replica of "
-                        + group.name() + "; the sentinels list " + group.replicas()));
+                        + group.name() + "; the sentinels list " + describeReplicas(group)));
         if (Integer.valueOf(0).equals(group.priority(target))) {
             throw SwitchoverErrors.refused(target + " has replica-priority 0, so it must never be promoted; to allow"
                     + " promotion, change the priority (CONFIG SET replica-priority 100)");
         }
         return target;
+    }
+
+    private static String describeReplicas(SentinelGroupSnapshot group) {
+        return group.replicas().isEmpty()
+                ? "no replicas"
+                : group.replicas().stream().map(NodeAddress::toString).collect(Collectors.joining(", "));
     }
 
     private static List<NodeAddress> checkedCandidates(SentinelGroupSnapshot group) {
@@ -146,7 +153,7 @@ record SwitchoverDecision(
         }
         if (candidates.isEmpty()) {
             throw SwitchoverErrors.refused("all replicas of " + group.name() + " have replica-priority 0, so none can"
-                    + " be promoted; set a nonzero priority on one of " + group.replicas());
+                    + " be promoted; set a nonzero priority on at least one replica: " + describeReplicas(group));
         }
         return candidates;
     }

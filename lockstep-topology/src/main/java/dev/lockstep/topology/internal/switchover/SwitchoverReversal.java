@@ -48,8 +48,8 @@ record SwitchoverReversal(
                                     + describeFixes(loginsAtNewPrimary));
                 } catch (SwitchoverException e) {
                     if (e.changed()) {
-                        return SwitchoverErrors.leftChanged("A rollback of the switchover was attempted because "
-                                + reason + ". The rollback" + " ended with an error: " + e.getMessage());
+                        return SwitchoverErrors.leftChanged("After the switchover, " + reason + ". Switching back to "
+                                + oldPrimary + " ended with an error: " + e.getMessage());
                     }
                     obstacle = String.valueOf(e.getMessage());
                 } catch (RedisException e) {

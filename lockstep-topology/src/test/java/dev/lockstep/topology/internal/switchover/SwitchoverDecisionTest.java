@@ -134,7 +134,7 @@ class SwitchoverDecisionTest {
         reported.put(C, replica("h", 1000, "down", 100));
         refuses(B, "replica c:1 has lost the link");
         reported.put(C, replica("other", 1000, "up", 100));
-        refuses(null, "replica c:1 has a different replication ID", "other@1000", "h@1000");
+        refuses(null, "replica c:1 has a different replication ID", "(other)", "(h)");
         reported.put(A, primary(1000 + ReplicaCheck.MAX_LAG_BYTES));
         reported.put(C, replica(999, 100));
         refuses(null, "replica c:1 has a replication lag of 16 MiB");
