@@ -266,7 +266,7 @@ class EffectDecisionTest {
     void a_refusal_shows_no_value() {
         RespCommand secret = RespCommand.of("hunter2 swordfish".getBytes(StandardCharsets.UTF_8), new byte[] {1});
         assertThat(text(EffectDecision.of(secret, 0, WHOLE, 0)))
-                .contains("of 17 bytes")
+                .contains("17 bytes")
                 .doesNotContain("hunter2");
         assertThat(text(decide("SET k v hunter2", WHOLE))).doesNotContain("hunter2");
         assertThat(text(decide("EXPIRE k hunter2", WHOLE))).doesNotContain("hunter2");

@@ -72,7 +72,7 @@ class PreflightOfModulesTest {
         assertThat(warnings(source, facts(modules, "*1\r\n$5\r\nusers\r\n")))
                 .singleElement()
                 .asString()
-                .contains("copied: orders. ");
+                .contains("lacks: orders. ");
         assertThat(warnings(source, source)).isEmpty();
         assertThat(warnings(plain, source)).isEmpty();
     }
