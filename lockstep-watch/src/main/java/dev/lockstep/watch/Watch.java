@@ -359,7 +359,7 @@ public final class Watch implements AutoCloseable {
             try {
                 task.run();
             } catch (RuntimeException e) {
-                LOG.warn("Monitoring cycle failed; continuing with the next one: {}", e.toString(), e);
+                LOG.warn("Monitoring cycle failed and will be retried: {}", e.toString(), e);
             }
         };
     }

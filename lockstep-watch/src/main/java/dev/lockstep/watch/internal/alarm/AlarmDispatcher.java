@@ -388,7 +388,7 @@ public final class AlarmDispatcher implements AutoCloseable {
         view().receivers().stream()
                 .filter(receiver -> receiver.waiting() > 0)
                 .forEach(receiver -> LOG.warn(
-                        "Stopping with {} for {}; delivery resumes when lockstep watch next starts",
+                        "Shutting down with {} for receiver {}; delivery resumes when lockstep watch next starts",
                         receiver.waiting() + (receiver.waiting() == 1 ? " undelivered alarm" : " undelivered alarms"),
                         receiver.name()));
     }

@@ -69,11 +69,14 @@ public final class AlarmFile {
         } catch (IOException | JacksonException e) {
             reason = e instanceof IOException ? e.toString() : "the file is corrupt";
         }
-        LOG.warn("Cannot load {} ({}). Queued alarms are lost, and active alarms will be sent again", file, reason);
+        LOG.warn(
+                "Cannot load the alarm state from {} ({}). Queued alarms are lost, and active alarms will be sent again",
+                file,
+                reason);
         try {
             Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
         } catch (IOException e) {
-            LOG.debug("Cannot rename {}; it will be overwritten", file, e);
+            LOG.debug("Cannot keep the unreadable alarm file as {}.damaged. A new file will replace it", file, e);
         }
         return new Content(FORMAT_VERSION, Map.of(), Map.of(), Map.of(), List.of());
     }

@@ -367,7 +367,7 @@ public final class Outbox {
             if (receiver.isAtMostOnce()) {
                 giveUp(each, reason);
             } else if ((failure.refused || each.attempts >= FAILURE_THRESHOLD) && countFailureOnce(each)) {
-                LOG.warn("Cannot deliver an alarm to {}: {}. Will retry: {}", name, reason, each.alarm.summary());
+                LOG.warn("Cannot deliver an alarm to {}: {}. Will retry \"{}\"", name, reason, each.alarm.summary());
             }
         }
         if (receiver.isAtMostOnce()) {
@@ -403,7 +403,7 @@ public final class Outbox {
     private void giveUp(QueuedAlarm entry, Message reason) {
         queue.remove(entry);
         countFailureOnce(entry);
-        LOG.warn("Cannot deliver an alarm to {}: {}. Giving up on: {}", name, reason, entry.alarm.summary());
+        LOG.warn("Cannot deliver an alarm to {}: {}. Dropped the alarm \"{}\"", name, reason, entry.alarm.summary());
         entry.problem = entry.problem == null ? reason : entry.problem;
         deliveryLog.accept(delivery(entry, Delivery.FAILED));
     }

@@ -137,7 +137,7 @@ public final class HistoryStore implements AutoCloseable {
             if (stored == null) {
                 Path damagedFile = Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
                 LOG.warn(
-                        "The history file of {} is corrupt and was moved to {}; starting with an empty history",
+                        "The monitoring history file of '{}' is corrupt and was moved to {}; starting with an empty history",
                         name,
                         damagedFile);
                 return Stored.EMPTY;
@@ -174,7 +174,7 @@ public final class HistoryStore implements AutoCloseable {
         } catch (IOException e) {
             if (!failing) {
                 LOG.warn(
-                        "Cannot write the history to {} ({}). Keeping it in memory until writing succeeds",
+                        "Cannot save the monitoring history in {} ({}). Keeping the history in memory and retrying",
                         folder,
                         e.toString());
             }

@@ -115,7 +115,8 @@ public final class WebServer implements AutoCloseable {
         if (!PROBE_PATHS.contains(path) && !access.isHostAllowed(request.getFirst("Host"))) {
             return HttpReply.text(
                     403,
-                    "Host not allowed: use localhost or 127.0.0.1, or start with --token-file to allow other names.");
+                    "Host not allowed: use localhost or 127.0.0.1 in the URL. To allow other host names, restart this"
+                            + " server with --token-file.");
         }
         if (!PROBE_PATHS.contains(path) && !access.isAuthorized(request.getFirst("Authorization"))) {
             // Omit the challenge if the web page's script sent an outdated token. The page shows its own message, and
