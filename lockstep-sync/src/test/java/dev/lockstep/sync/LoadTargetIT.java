@@ -213,7 +213,7 @@ class LoadTargetIT {
         assertThat((List<?>) server.command("FUNCTION", "LIST")).hasSize(2);
 
         assertRefused(
-                with(Existing.WIPE, load(target, file("FUNCTION LOAD #!lua\tname=bad\n("))), "[bad]", "compiling");
+                with(Existing.WIPE, load(target, file("FUNCTION LOAD #!lua\tname=bad\n("))), "'bad'", "compiling");
     }
 
     @Test
