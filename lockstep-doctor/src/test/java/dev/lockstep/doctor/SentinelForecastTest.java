@@ -144,7 +144,7 @@ class SentinelForecastTest {
 
         assertThat(sentinels(before, "", "master,disconnected").cure("no-primary"))
                 .doesNotContain("Wait", "redis-cli")
-                .contains("Copy the primary's data files");
+                .contains("Back up the failed primary's data files");
         assertThat(after.cure("replica-down").lines().findFirst())
                 .get()
                 .asString()

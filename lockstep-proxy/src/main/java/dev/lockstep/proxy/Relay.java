@@ -311,7 +311,7 @@ final class Relay implements Peer.Listener {
         if (!requestsEnded) {
             logRejection(("there is no primary, and " + reason + ". " + route.problem()).strip());
         }
-        String error = "-MASTERDOWN The proxy has no primary, and " + reason + ". No command was sent.\r\n";
+        String error = "-MASTERDOWN The proxy has no primary, and " + reason + ". No command was forwarded.\r\n";
         client.write(Unpooled.copiedBuffer(error, StandardCharsets.US_ASCII));
         close();
     }

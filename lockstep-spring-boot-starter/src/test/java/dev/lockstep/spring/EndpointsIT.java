@@ -205,7 +205,7 @@ class EndpointsIT {
                                         .getDetails()
                                         .toString()
                                         .contains(
-                                                "0 of 0 replicas reachable, 2 more in sync but not directly reachable"));
+                                                "0 of 0 replicas reachable, not counting 2 in sync at unreachable addresses"));
                     });
         }
     }

@@ -118,7 +118,8 @@ record DnsLookup(AddressResolver<?> resolver, Executor executor) {
                     ? Inet6Address.getByAddress(name, v6.getAddress(), v6.getScopeId())
                     : InetAddress.getByAddress(name, address.getAddress());
         } catch (UnknownHostException e) {
-            throw new IllegalStateException("An IP address has an invalid length", e);
+            throw new IllegalStateException(
+                    "Internal error: cannot attach the host name " + name + " to the address " + address, e);
         }
     }
 

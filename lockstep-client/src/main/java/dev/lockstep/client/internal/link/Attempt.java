@@ -314,7 +314,8 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
 
     @Override
     public void setOutput(CommandOutput<Object, Object, Object> ignored) {
-        throw new UnsupportedOperationException("The output of a command attempt cannot be replaced");
+        throw new UnsupportedOperationException(
+                "setOutput() is not supported on commands that Lockstep has dispatched");
     }
 
     @Override

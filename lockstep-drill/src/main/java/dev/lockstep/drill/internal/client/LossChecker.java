@@ -77,8 +77,9 @@ final class LossChecker implements Checker {
                 falseReports.add(new Violation(
                         Anomaly.LOSS_MADE_UP,
                         0,
-                        key.name() + ": " + Formats.count(reportedCount, "write") + " reported as lost and "
-                                + lost.size() + " actually lost, although no failover occurred"));
+                        key.name() + ": no failover occurred, but the client reported "
+                                + Formats.count(reportedCount, "write") + " as lost (actually lost: " + lost.size()
+                                + ")"));
             }
             acknowledgedCount += writes.count();
             confirmedCount += writes.all()

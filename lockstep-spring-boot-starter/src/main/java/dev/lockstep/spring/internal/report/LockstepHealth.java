@@ -94,9 +94,9 @@ public record LockstepHealth(boolean isUp, Map<String, String> details) {
         long hidden = shard.replicas().stream()
                 .filter(replica -> !replica.reachable() && shard.hasInStep(replica))
                 .count();
-        return (primary == null ? "no primary" : describe(primary))
-                + ", " + reachable + " of " + (shard.replicas().size() - hidden) + " replicas reachable"
-                + (hidden == 0 ? "" : ", " + hidden + " more in sync but not directly reachable");
+        return (primary == null ? "no primary" : describe(primary)) + ", " + reachable + " of "
+                + (shard.replicas().size() - hidden) + " replicas reachable"
+                + (hidden == 0 ? "" : ", not counting " + hidden + " in sync at unreachable addresses");
     }
 
     private static String describe(Node primary) {

@@ -382,7 +382,7 @@ public final class CommandStream {
                 throw malformed(
                         readIndex,
                         "a transaction of more than " + size + " bytes",
-                        "at most that size, the limit of the read buffer");
+                        "a transaction that fits into the read buffer");
             }
         }
         byte[] newBuffer = size == buffer.length ? buffer : new byte[size];

@@ -195,7 +195,7 @@ public final class PromotionRun {
     private StandbyState inspect(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         StandbyState state = StandbyState.inspect(primaries);
         if (!hasCopy(primaries)) {
-            throw new RetryLaterException("another command has just ended the sync");
+            throw new RetryLaterException("a concurrent cut-over has removed the sync's records from the target");
         }
         return state;
     }
