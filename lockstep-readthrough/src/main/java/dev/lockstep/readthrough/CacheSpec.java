@@ -258,7 +258,7 @@ public final class CacheSpec<V> {
     }
 
     private static String format(Duration time) {
-        return time.getNano() == 0 ? time.toSeconds() + " s" : TimeUnit.MILLISECONDS.convert(time) + " ms";
+        return time.toNanosPart() == 0 ? time.toSeconds() + " s" : TimeUnit.MILLISECONDS.convert(time) + " ms";
     }
 
     private static Duration requireInRange(String setting, Duration time, Duration min) {

@@ -183,8 +183,8 @@ final class CopyChecks {
         listsByElement.keySet().stream()
                 .filter(element -> !required.contains(element) && !optional.contains(element))
                 .sorted()
-                .forEach(element -> violations.add(
-                        element + " was never pushed but appears in " + describeLists(listsByElement.get(element))));
+                .forEach(element -> violations.add(element + " was never pushed but appears in "
+                        + describeLists(listsByElement.getOrDefault(element, List.of()))));
         return violations;
     }
 
