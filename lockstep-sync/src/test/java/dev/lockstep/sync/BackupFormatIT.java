@@ -186,7 +186,7 @@ class BackupFormatIT {
         Files.writeString(moments, Files.readString(moments).replace("1798429070942", "" + late.toEpochMilli()));
 
         assertThatThrownBy(() -> Restore.at(folder, second))
-                .hasMessageContainingAll("too late", "earlier one is " + before, "later one is " + late);
+                .hasMessageContainingAll("recording was delayed", "earlier one is " + before, "later one is " + late);
         assertThat(Restore.at(folder, before).time()).isEqualTo(before);
         assertThat(Restore.at(folder, second.plusMillis(500)).time()).isEqualTo(late);
         assertThat(check().verdict()).isEqualTo(FileCheck.Verdict.SOUND);
