@@ -50,8 +50,8 @@ class AccessIT {
             Deployment node = Deployment.parse(
                     "redis://127.0.0.1:" + redis.dataNodes().get(0).port());
 
-            assertThatThrownBy(() -> settings(redis)).hasMessageContaining("cluster mode");
-            assertThatThrownBy(() -> Proxy.start(settings(node)).close()).hasMessageContaining("cluster mode");
+            assertThatThrownBy(() -> settings(redis)).hasMessageContaining("cluster-aware client");
+            assertThatThrownBy(() -> Proxy.start(settings(node)).close()).hasMessageContaining("cluster-aware client");
         }
     }
 

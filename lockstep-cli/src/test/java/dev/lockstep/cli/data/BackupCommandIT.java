@@ -141,7 +141,7 @@ class BackupCommandIT {
             assertThat(list.at("/periods/0/lastKeys").asLong()).isOne();
             String before = list.at("/incidents/0/moment").asString();
             assertThat(Run.of("restore", folder, "--list").out())
-                    .contains("a gap, because the backup was not running", before, "(pinned;");
+                    .contains("a gap, because the backup was not running", before, "(kept until you unpin it");
             assertThat(Run.of("restore", folder, "--until", before + "#1", "--to", target.uri() + SLOW)
                             .code())
                     .isZero();
