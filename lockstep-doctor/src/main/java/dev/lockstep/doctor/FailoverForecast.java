@@ -77,12 +77,14 @@ record FailoverForecast(Kind kind, Message advice) {
                         .filter(shard -> !shard.hasReachablePrimary())
                         .anyMatch(shard -> shard.replicas().stream()
                                 .filter(replica -> replica.where().name().equals(finding.where()))
-                                .anyMatch(replica -> replica.hasNeverSynced()
-                                        || 1_000 * replica.info().number("master_link_down_since_seconds", 0)
-                                                        - LINK_SLACK_MILLIS
-                                                > (facts.isCluster()
-                                                        ? ClusterForecast.outageMillis(facts, shard)
-                                                        : SentinelForecast.outageMillis(facts))));
+                                .anyMatch(replica -> wasDisconnectedBeforeOutage(facts, shard, replica)));
+    }
+
+    private static boolean wasDisconnectedBeforeOutage(ObservedFacts facts, ShardServers shard, Server replica) {
+        long linkDownMillis = 1_000 * replica.info().number("master_link_down_since_seconds", 0);
+        long outageMillis =
+                facts.isCluster() ? ClusterForecast.outageMillis(facts, shard) : SentinelForecast.outageMillis(facts);
+        return replica.hasNeverSynced() || linkDownMillis - LINK_SLACK_MILLIS > outageMillis;
     }
 
     /** @param kinds the forecast for each shard that is in an outage */

@@ -27,14 +27,14 @@ final class SentinelForecast {
                         .anyMatch(sentinel -> sentinel.view().reachable()
                                 && sentinel.view().flags().contains("failover_in_progress")
                                 && sentinel.masterFields().values().containsKey("runid")
-                                // Otherwise it is this primary that the sentinel tries to replace.
-                                && !(hasFlag(sentinel, "s_down")
-                                        && (sentinel.masterFields().is("runid", "")
-                                                || sentinel.masterFields()
-                                                        .is(
-                                                                "runid",
-                                                                String.valueOf(primary.node()
-                                                                        .runId())))));
+                                && !flagsAsDown(sentinel, primary));
+    }
+
+    /** An empty run ID means that the sentinel has never reached its primary, which may therefore be this server. */
+    private static boolean flagsAsDown(Sentinel sentinel, Server server) {
+        String runId = sentinel.masterFields().text("runid");
+        return hasFlag(sentinel, "s_down")
+                && (runId.isEmpty() || runId.equals(server.node().runId()));
     }
 
     static Optional<FailoverForecast> of(ObservedFacts facts, ShardServers shard) {
