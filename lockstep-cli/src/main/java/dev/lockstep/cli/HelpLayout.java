@@ -1,4 +1,5 @@
 package dev.lockstep.cli;
+import picocli.CommandLine.Help.Ansi.Text;
 
 import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_COMMAND_LIST;
 import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_DESCRIPTION;
@@ -25,6 +26,9 @@ import picocli.CommandLine.Model.UsageMessageSpec;
 /** Prints the commands and options of the help under the headings of {@link HelpGroup}. It does not affect parsing. */
 final class HelpLayout {
     private static final int COMMAND_COLUMN_WIDTH = 12;
+
+    /** picocli wraps after a colon, even in HOST:PORT. This letter stands in for it during the layout. */
+    private static final String UNBREAKABLE_COLON = "þ";
 
     private HelpLayout() {}
 
@@ -85,8 +89,20 @@ final class HelpLayout {
     }
 
     private static String optionList(Help help, List<OptionSpec> options) {
-        return help.optionListExcludingGroups(
-                options, help.createDefaultLayout(), help.createDefaultOptionSort(), help.parameterLabelRenderer());
+        Help.IOptionRenderer standard = help.createDefaultOptionRenderer();
+        Help.IOptionRenderer unbreakable = (option, labels, scheme) -> {
+            Text[][] rows = standard.render(option, labels, scheme);
+            for (Text[] row : rows) {
+                String description = row[row.length - 1].plainString();
+                row[row.length - 1] = scheme.text(description.replaceAll(":(?=\\S)", UNBREAKABLE_COLON));
+            }
+            return rows;
+        };
+        int nameWidth = help.calcLongOptionColumnWidth(help.commandSpec().options(), help.commandSpec().positionalParameters(), help.colorScheme());
+        TextTable table = TextTable.forDefaultColumns(help.colorScheme(), nameWidth, help.commandSpec().usageMessage().width());
+        Help.Layout layout = new Help.Layout(help.colorScheme(), table, unbreakable, help.createDefaultParameterRenderer());
+        return help.optionListExcludingGroups(options, layout, help.createDefaultOptionSort(), help.parameterLabelRenderer())
+                .replace(UNBREAKABLE_COLON, ":");
     }
 
     /** Wraps the prose but not the indented lines: a long path to the command would break an example in the middle of a URI. */

@@ -182,8 +182,8 @@ final class ClientRuntime {
         return primary == null
                 ? null
                 : "primary " + primary
-                        + " may have been replaced by a failover. Neither a majority of the sentinels nor all of its"
-                        + " replicas have confirmed within down-after-milliseconds that it is still the primary";
+                        + " may have been replaced in a failover: for longer than down-after-milliseconds, its role could"
+ + " not be confirmed by a majority of the sentinels or by all replicas";
     }
 
     private synchronized void logIsolation() {

@@ -1,8 +1,8 @@
 package dev.lockstep.client;
+import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.runtime.Counters;
-import dev.lockstep.client.internal.runtime.Durations;
 import dev.lockstep.client.internal.runtime.Events;
 import java.util.ArrayList;
 import java.util.List;
@@ -127,9 +127,8 @@ final class EventPublisher implements Events {
         counters.writesEvictedFromJournal.add(writes);
         if (first) {
             log.warn(
-                    "Shard {}: the journal of unreplicated writes is full, so Lockstep stops tracking the oldest"
-                            + " ones. If a failover loses those writes, Lockstep reports how many were lost, but not"
-                            + " their keys. {}",
+                    "Shard {}: too many writes are awaiting replication for Lockstep to track them all. If a"
+ + " failover loses the oldest ones, the loss report will include their number, but not their keys. {}",
                     shard,
                     reason.get());
         }

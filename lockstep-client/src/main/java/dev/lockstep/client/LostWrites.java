@@ -1,4 +1,5 @@
 package dev.lockstep.client;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.topology.Position;
 import java.nio.ByteBuffer;
@@ -78,7 +79,7 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
         }
         String summary = describeCounts() + " lost in shard " + shard + describeKeys();
         if (forgotten > 0) {
-            summary += ". Up to " + count(forgotten, "earlier write") + " with unknown keys may also have been lost";
+            summary += ". Up to " + Plural.of(forgotten, "earlier write") + " with unknown keys may also have been lost";
         }
         if (confirmedToo) {
             summary += ". Even fully replicated writes may be missing. Possible causes: a restart with older data,"
@@ -89,7 +90,7 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
 
     private String describeUnlisted() {
         return "Shard " + shard + " may have lost "
-                + (confirmedToo ? "earlier writes" : "up to " + count(forgotten, "earlier write"))
+                + (confirmedToo ? "earlier writes" : "up to " + Plural.of(forgotten, "earlier write"))
                 + "; the affected keys are unknown. This can happen when a server restarts with older data"
                 + (confirmedToo ? ", or when a replica is promoted soon after a slot migration" : "");
     }
@@ -99,9 +100,9 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
         long certain = writes.stream().filter(Write::certain).count();
         long uncertain = writes.size() - certain;
         if (certain == 0) {
-            return count(uncertain, "write") + " may have been";
+            return Plural.of(uncertain, "write") + " may have been";
         }
-        String definite = count(certain, "write") + (certain == 1 ? " was" : " were");
+        String definite = Plural.of(certain, "write") + (certain == 1 ? " was" : " were");
         return uncertain == 0 ? definite : definite + " lost and " + uncertain + " more may have been";
     }
 
@@ -115,9 +116,5 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
                 .toList();
         String examples = keys.size() > 5 ? String.join(", ", keys.subList(0, 5)) + ", …" : String.join(", ", keys);
         return keys.isEmpty() ? "" : (keys.size() == 1 ? " (key: " : " (keys: ") + examples + ")";
-    }
-
-    private static String count(long number, String noun) {
-        return number + " " + noun + (number == 1 ? "" : "s");
     }
 }

@@ -1,10 +1,10 @@
 package dev.lockstep.client;
+import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.client.internal.call.CallPolicy;
 import dev.lockstep.client.internal.path.Batch;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.ViewConnection;
-import dev.lockstep.client.internal.runtime.Durations;
 import dev.lockstep.client.lettuce.Batched;
 import dev.lockstep.client.lettuce.Facade;
 import io.lettuce.core.api.StatefulRedisConnection;

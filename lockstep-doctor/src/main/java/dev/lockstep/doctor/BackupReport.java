@@ -124,9 +124,9 @@ public record BackupReport(
         all.add(finding(
                 "backup-stale",
                 folder,
-                Message.verbatim(sentences[0]),
+                Message.of("doctor.backup.stale", sentences[0]),
                 Message.of("doctor.backup.stale.risk"),
-                Message.verbatim(sentences[sentences.length - 1])));
+                Message.of("doctor.backup.stale.fix", sentences[sentences.length - 1])));
         return withFindings(List.copyOf(all));
     }
 

@@ -1,4 +1,5 @@
 package dev.lockstep.doctor;
+import dev.lockstep.topology.ShellText;
 
 import static dev.lockstep.doctor.Query.FUNCTIONS;
 import static dev.lockstep.doctor.Query.INFO;
@@ -350,7 +351,7 @@ final class ConsistencyRules {
                         "doctor.settings-differ.at-startup",
                         server.where(),
                         STARTUP_ONLY_SETTING,
-                        FixText.sanitize(targets.valueFor(STARTUP_ONLY_SETTING, server)))))
+                        ShellText.oneLine(targets.valueFor(STARTUP_ONLY_SETTING, server)))))
                 .collect(FixText.joining());
     }
 }

@@ -22,7 +22,7 @@ record FailoverForecast(Kind kind, Message advice) {
         /** The failover will start, or is in progress. */
         EXPECTED,
         /** The failover will promote a replica that may be empty. */
-        HARMFUL,
+        LOSES_DATA,
         /** The failure detectors still get replies from the primary. */
         UNDETECTED,
         /** The failover cannot happen, or is overdue. */

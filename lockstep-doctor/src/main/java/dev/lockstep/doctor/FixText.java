@@ -34,11 +34,6 @@ final class FixText {
         return Collector.of(FixText::new, FixText::add, FixText::add);
     }
 
-    /** Removes control characters from a server's text. A line break in it could start a line that looks like a command. */
-    static String sanitize(String reply) {
-        return reply.replaceAll("\\p{Cc}+", " ");
-    }
-
     /** A part of a fix that consists only of opt-in commands. */
     static FixText ofOptIn(Message caveat, FixText commands) {
         return new FixText().addOptIn(caveat, commands);

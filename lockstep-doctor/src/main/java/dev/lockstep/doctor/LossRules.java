@@ -44,6 +44,7 @@ final class LossRules {
             Rule.ofConfig("no-replica", Set.of(INFO), LossRules::noReplica).withStartupGrace(),
             Rule.ofState("replica-behind", Set.of(), LossRules::replicaBehind).withStartupGrace(),
             Rule.ofConfig("empty-restart", Set.of(INFO, SETTINGS), LossRules::emptyRestart),
+            Rule.ofConfig("stale-restart", Set.of(INFO, SETTINGS), LossRules::staleRestart),
             Rule.ofConfig("no-fence", Set.of(INFO, SETTINGS), LossRules::noMinReplicasToWrite),
             Rule.ofConfig("backlog-small", Set.of(INFO, SETTINGS), LossRules::backlogSmall),
             Rule.ofConfig("replica-buffer-small", Set.of(INFO, SETTINGS), LossRules::replicaBufferSmall),
@@ -177,6 +178,22 @@ final class LossRules {
                     reporter.add(
                             autoRestarted ? Severity.ERROR : Severity.WARN, primary.where(), observed, impact, fix);
                 });
+    }
+
+    /** Only a note, since snapshots without an AOF are Redis' default. */
+    private static void staleRestart(ObservedFacts facts, Reporter reporter) {
+        facts.primaries()
+                .filter(primary -> !primary.onlineReplicas().isEmpty()
+                        && primary.settings().is(RecommendedSettings.APPENDONLY, "no")
+                        && !primary.settings().text("save").isEmpty())
+                .forEach(primary -> reporter.note(
+                        primary.where(),
+                        Message.of("doctor.stale-restart", primary.where()),
+                        Message.of("doctor.stale-restart.risk"),
+                        FixText.of(Message.of("doctor.empty-restart.fix"))
+                                .addOptIn(
+                                        Message.of("doctor.setting.appendonly"),
+                                        primary.configSetFix(RecommendedSettings.APPENDONLY, "yes"))));
     }
 
     private static void noMinReplicasToWrite(ObservedFacts facts, Reporter reporter) {

@@ -12,7 +12,7 @@ final class ManagedService {
 
     /** The rules that do not apply: a provider places, restarts, promotes and patches servers in ways that their replies do not show. */
     static final Set<String> PROVIDER_RULES =
-            Set.of("few-primaries", "one-host", "empty-restart", "no-fence", "known-bug");
+            Set.of("few-primaries", "one-host", "empty-restart", "stale-restart", "no-fence", "known-bug");
 
     private ManagedService() {}
 

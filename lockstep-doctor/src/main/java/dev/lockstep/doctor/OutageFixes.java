@@ -68,7 +68,7 @@ final class OutageFixes {
                 .or(() -> {
                     Optional<FailoverForecast> forecast = FailoverForecast.of(facts, shard);
                     if (forecast.filter(each -> !each.needsOperator()).isPresent()) {
-                        return forecast.map(each -> FixText.of(each.advice()));
+                        return forecast.map(each -> FixText.of(withRestartWarning(each)));
                     }
                     Optional<FixText> steps = manualSteps(facts, shard);
                     // A restart is the first thing that an operator tries, so even the summary warns of it.
@@ -78,6 +78,13 @@ final class OutageFixes {
                                             Separator.PERIOD, advice, Message.of("doctor.failover.restart-caveat")))
                                     .add(steps.orElseGet(FixText::new)));
                 });
+    }
+
+    /** A primary that returns before the failover stays the primary, and its replicas resync from whatever it has loaded. */
+    private static Message withRestartWarning(FailoverForecast forecast) {
+        return forecast.kind() == FailoverForecast.Kind.EXPECTED
+                ? Message.join(Separator.PERIOD, forecast.advice(), Message.of("doctor.failover.no-restart"))
+                : forecast.advice();
     }
 
     /** While a primary is down, or the sentinels flag it so, a change of failover settings or logins can promote a replica. So it is opt-in. */

@@ -103,7 +103,7 @@ final class SentinelForecast {
         long keys = candidates.stream().mapToLong(Server::keys).max().orElse(0);
         return candidates.stream().allMatch(Server::hasNeverSynced)
                 ? Optional.of(new FailoverForecast(
-                        FailoverForecast.Kind.HARMFUL,
+                        FailoverForecast.Kind.LOSES_DATA,
                         Message.of(
                                 "doctor.failover.sentinel.never-synced",
                                 FailoverForecast.secondsUntilPromotion(detectionMillis),

@@ -1,4 +1,5 @@
 package dev.lockstep.doctor;
+import dev.lockstep.topology.ShellText;
 
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SENTINEL_CKQUORUM;
@@ -200,8 +201,8 @@ final class SentinelRules {
                         Message.of("doctor.sentinel-cannot-vote", sentinel.address(), user),
                         Message.of("doctor.sentinel-cannot-vote.risk"),
                         FixText.of(Message.of("doctor.sentinel-cannot-vote.fix"))
-                                .addCommands(facts.cli().atSentinel(sentinel.address(), grant) + " && "
-                                        + facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG")));
+                                .addCommands(facts.cli().atSentinel(sentinel.address(), grant))
+.addOptIn(Message.of("doctor.sentinel-cannot-vote.persist"), facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG")));
             }
         }
     }
@@ -315,6 +316,6 @@ final class SentinelRules {
                         Message.of("doctor.loopback-primary.risk"),
                         Message.of(
                                 "doctor.loopback-primary.fix",
-                                FixText.sanitize(sentinel.masterFields().text("name")))));
+                                ShellText.oneLine(sentinel.masterFields().text("name")))));
     }
 }

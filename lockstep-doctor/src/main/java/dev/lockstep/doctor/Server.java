@@ -1,4 +1,5 @@
 package dev.lockstep.doctor;
+import dev.lockstep.topology.ShellText;
 
 import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Message;
@@ -190,7 +191,7 @@ record Server(
     FixText withUserPersistStep(String change, List<String> withQuotes) {
         if (!withQuotes.isEmpty() && storesUsersInConfigFile()) {
             return FixText.of(
-                    Message.of("doctor.users.quotes", where(), FixText.sanitize(String.join(", ", withQuotes))));
+                    Message.of("doctor.users.quotes", where(), ShellText.oneLine(String.join(", ", withQuotes))));
         }
         return settings.text("aclfile").isEmpty()
                 ? withPersistStep(change)

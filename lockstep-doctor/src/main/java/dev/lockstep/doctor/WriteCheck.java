@@ -1,4 +1,5 @@
 package dev.lockstep.doctor;
+import dev.lockstep.topology.ShellText;
 
 import static dev.lockstep.doctor.RecommendedSettings.MIN_REPLICAS_TO_WRITE;
 
@@ -99,7 +100,7 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
         return new FixText()
                 .add(Message.of(
                         "doctor.save-failed.fix",
-                        folder.isEmpty() ? Message.of("doctor.save-failed.directory") : FixText.sanitize(folder)))
+                        folder.isEmpty() ? Message.of("doctor.save-failed.directory") : ShellText.oneLine(folder)))
                 .addCommands(server.info().is(RDB_STATUS, "err") ? server.cliCommand("BGSAVE SCHEDULE") : "")
                 .addCommands(aofFailed ? server.cliCommand("BGREWRITEAOF") : "");
     }

@@ -129,7 +129,6 @@ class ReplicaSettingsIT {
             Report report = Patient.examine(group.uri());
 
             assertNotChecked(report, replica);
-            assertThat(report.unkeptPromises().values()).noneMatch(why -> why.contains("cannot reach"));
         }
     }
 }

@@ -1,4 +1,5 @@
 package dev.lockstep.drill;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.internal.copy.WriteRate;
 import dev.lockstep.drill.internal.report.EnumIds;
@@ -192,12 +193,12 @@ public record CopyResult(
         if (settings.members() > 1) {
             route += " with " + settings.members() + " sync processes";
         }
-        String summary = Formats.count(figures.writes(), "write") + rate + ", " + Formats.count(struck.size(), "fault")
-                + " and " + Formats.count(kills.size(), "kill") + " of the sync process (" + killsInFullCopy()
+        String summary = Plural.of(figures.writes(), "write") + rate + ", " + Plural.of(struck.size(), "fault")
+                + " and " + Plural.of(kills.size(), "kill") + " of the sync process (" + killsInFullCopy()
                 + " during the full copy)";
         return switch (verdict.kind()) {
             case VALID ->
-                "Sync from " + route + ": the target matches the source (" + Formats.count(figures.keys(), "key")
+                "Sync from " + route + ": the target matches the source (" + Plural.of(figures.keys(), "key")
                         + ") after " + summary + ".";
             case INVALID ->
                 "Sync from " + route + " failed its checks after " + summary + ". First failure: " + firstReason()

@@ -1,4 +1,5 @@
 package dev.lockstep.drill;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.internal.database.DatabaseFaultTable;
 import dev.lockstep.drill.internal.report.Formats;
@@ -103,8 +104,8 @@ public record DatabaseResult(
         long reads = lockstepCaches().stream()
                 .mapToLong(cache -> cache.figures().reads())
                 .sum();
-        String summary = Formats.number(reads) + " reads across " + Formats.count(faults.size(), "fault") + " and "
-                + Formats.count(failovers, "failover");
+        String summary = Formats.number(reads) + " reads across " + Plural.of(faults.size(), "fault") + " and "
+                + Plural.of(failovers, "failover");
         Verdict verdict = verdict();
         return switch (verdict.kind()) {
             case VALID -> "Lockstep's caches met their consistency guarantees: " + summary + "." + describeRecovery();
@@ -127,7 +128,7 @@ public record DatabaseResult(
                 .count();
         return outages.isEmpty()
                 ? ""
-                : " Writers recovered from " + Formats.count(outages.size(), "database fault")
+                : " Writers recovered from " + Plural.of(outages.size(), "database fault")
                         + (lateRecoveries == 0 ? "." : "; recovery was slow after " + lateRecoveries + " of them.");
     }
 
@@ -185,11 +186,10 @@ public record DatabaseResult(
         }
         table.addStatistic(
                 "extra writer recovery time vs. no cache",
-                "The longest extra time that writers needed to recover from a database fault, compared"
-                        + " with writers that use no cache. Expect less than 2 s on an idle machine. Does not affect"
-                        + " the verdict. Writers have recovered once each has completed two transactions and no"
-                        + " longer stalls. Overlapping faults are included only if writers exceeded the 2 s"
-                        + " recovery target.",
+                "How much longer writers took to recover from a database fault than writers without a cache, in"
+ + " the worst case. The target is 2 s on an idle machine; missing it does not affect the verdict."
+ + " A writer has recovered once it has completed two transactions and no longer stalls."
+ + " Overlapping faults count only if the target was missed.",
                 this::formatMaxRecoveryDelay);
         table.addCount(
                 "  transactions still failing after 2 s",
@@ -215,9 +215,9 @@ public record DatabaseResult(
                 cache -> cache.figures().fromReplica());
         table.addCount(
                 "    stale, but exempt",
-                "Stale reads from a database replica that do not count as violations. Two cases are"
-                        + " exempt: an older Lockstep version made the read, or a cache in \"soon equal\" mode could"
-                        + " not reach the database primary.",
+                "Stale reads from a database replica that are not violations: either an older Lockstep version"
+ + " made the read, or an eventually consistent cache (\"soon equal\") could not reach the database"
+ + " primary.",
                 cache -> cache.figures().excused());
         table.addCount(
                 "values refreshed before expiry", cache -> cache.figures().refreshes());

@@ -1,4 +1,5 @@
 package dev.lockstep.drill;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.internal.client.ClientTable;
 import dev.lockstep.drill.internal.report.Formats;
@@ -101,13 +102,13 @@ public final class Report {
         long failed = client.figures().callsFailed();
         if (failed > 0) {
             page.addCollapsedEvidence(
-                    name + ": " + Formats.count(failed, "failed call"),
+                    name + ": " + Plural.of(failed, "failed call"),
                     "",
                     List.of(ClientTable.formatFailures(client.figures())));
         }
         if (client.violations() == 0 && client.verdict().kind() == Verdict.Kind.VALID) {
             long judged = client.findings().stream().mapToLong(Finding::judged).sum();
-            page.addEvidence(name + ": no violations", Formats.count(judged, "check") + " passed", List.of());
+            page.addEvidence(name + ": no violations", Plural.of(judged, "check") + " passed", List.of());
         }
     }
 }

@@ -381,9 +381,9 @@ public final class LocalRedis {
         ServerBinary.requireSupportedSystem();
         if (links && !Network.hasSourceAddresses()) {
             throw new LocalRedisException(
-                    "Network fault injection requires Linux, because it uses several addresses in 127.0.0.0/8."
-                            + " On other systems, run 'lockstep drill --demo'. In a test, replace links(true) with"
-                            + " replicationLinks(true), which injects faults only between data nodes");
+                    "Network fault injection requires Linux, because it uses several loopback addresses. 'lockstep"
+ + " drill --demo' works on any system. In tests, use replicationLinks(true) instead of links(true)"
+ + " to inject faults into replication only");
         }
         LocalDeployment deployment = new LocalDeployment(this, ServerBinary.find(serverBin));
         try {

@@ -1,4 +1,5 @@
 package dev.lockstep.nearcache;
+import dev.lockstep.topology.internal.Durations;
 
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -54,18 +55,10 @@ public final class NearCacheSpec {
 
     private static Duration requireInRange(String name, Duration time, Duration min, Duration max) {
         if (time.compareTo(min) < 0 || time.compareTo(max) > 0) {
-            throw new IllegalArgumentException("The near cache " + name + " must be between " + format(min) + " and "
-                    + format(max) + ", but was " + format(time));
+            throw new IllegalArgumentException("The near cache " + name + " must be between " + Durations.format(min) + " and "
+                    + Durations.format(max) + ", but was " + Durations.format(time));
         }
         return time;
-    }
-
-    private static String format(Duration time) {
-        long millis = TimeUnit.MILLISECONDS.convert(time); // unlike toMillis(), this cannot overflow
-        if (millis <= 0 || millis % 1000 != 0) {
-            return millis + " ms";
-        }
-        return millis % 3_600_000 == 0 ? millis / 3_600_000 + " h" : millis / 1000 + " s";
     }
 
     long entries() {

@@ -127,8 +127,8 @@ final class PrimaryVerifier {
         // Only a server that is still there has rejected the connection.
         return control.send("INFO", "server").thenApply(reply -> {
             throw new ProxyException("it rejects connections without a client certificate (" + Causes.rootMessage(cause)
-                    + "). Add --lend-certificate to let all clients of the proxy authenticate with the proxy's"
-                    + " own certificate (certFile in the Redis URI)");
+                    + "). To use the proxy's certificate (certFile in the Redis URI) for all client connections, add"
+ + " --lend-certificate");
         });
     }
 

@@ -137,9 +137,8 @@ final class RiskMonitor {
         if (primary == null) {
             return null;
         }
-        return "The primary " + primary + " is isolated, and may have been replaced: neither a majority of the"
-                + " sentinels nor all of its replicas confirm that it is still the primary. Check the network and the"
-                + " sentinels"
+        return "The primary " + primary + " appears to be isolated and may have been replaced: its role cannot be confirmed by a majority"
+ + " of the sentinels or by all replicas. Check the network and the sentinels"
                 + (watcher.deployment().holdWhenIsolated()
                         ? ""
                         : ". Writes may be lost in the meantime. To make clients wait instead, add holdWhenIsolated=yes"

@@ -1,4 +1,5 @@
 package dev.lockstep.readthrough;
+import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.nearcache.NearCacheSpec;
 import dev.lockstep.readthrough.internal.log.Rule;
@@ -257,14 +258,10 @@ public final class CacheSpec<V> {
         return new CacheSpec<>(codec, agreement, other, near, bypass, replicas, followSpec);
     }
 
-    private static String format(Duration time) {
-        return time.toNanosPart() == 0 ? time.toSeconds() + " s" : TimeUnit.MILLISECONDS.convert(time) + " ms";
-    }
-
     private static Duration requireInRange(String setting, Duration time, Duration min) {
         if (time.compareTo(min) < 0 || time.compareTo(MAX_DURATION) > 0) {
-            throw new IllegalArgumentException(setting + " must be between " + format(min) + " and "
-                    + MAX_DURATION.toDays() + " days, but was " + format(time));
+            throw new IllegalArgumentException(setting + " must be between " + Durations.format(min) + " and "
+                    + MAX_DURATION.toDays() + " days, but was " + Durations.format(time));
         }
         return time;
     }
@@ -273,23 +270,20 @@ public final class CacheSpec<V> {
     void validate() {
         if (followSpec != null && agreement != Agreement.NEVER_OLDER) {
             throw new IllegalArgumentException(
-                    "A cache with the follow rules " + followSpec.describeRules() + " requires the consistency level"
-                            + " 'never-older', but uses '"
-                            + agreement.id() + "'. Only 'never-older' caches detect evictions lost in a Redis"
-                            + " failover");
+                    "Invalidation from the database change log (follow=" + followSpec.describeRules() + ") requires the consistency level 'never-older', but this cache uses '" + agreement.id() + "'. At that level, evictions lost in a Redis failover would go undetected");
         }
         if (times.refreshAhead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
-            throw new IllegalArgumentException("refreshAhead (" + format(times.refreshAhead)
-                    + ") must be less than 90% of the expiry (" + format(times.expiry)
+            throw new IllegalArgumentException("refreshAhead (" + Durations.format(times.refreshAhead)
+                    + ") must be less than 90% of the expiry (" + Durations.format(times.expiry)
                     + "); otherwise values would be reloaded constantly");
         }
         if (near != null && agreement == Agreement.NEVER_OLDER && near.lease().compareTo(NearLease.MAX_DURATION) > 0) {
-            throw new IllegalArgumentException("The near cache lease is " + format(near.lease())
+            throw new IllegalArgumentException("The near cache lease is " + Durations.format(near.lease())
                     + ", but must be at most "
-                    + format(NearLease.MAX_DURATION)
-                    + ". The lease is how long the near cache may serve a key deleted in Redis, and every transaction"
-                    + " that changes the cache waits that long. Shorten the lease, or use the weaker consistency"
-                    + " level "
+                    + Durations.format(NearLease.MAX_DURATION)
+                    + ". Every transaction that evicts from this cache waits for the lease to expire, so that no near"
+ + " cache serves the old value. Shorten the lease, or allow briefly stale reads with the"
+ + " consistency level "
                     + Agreement.SOON_EQUAL.id());
         }
     }
@@ -312,14 +306,14 @@ public final class CacheSpec<V> {
 
     @Override
     public String toString() {
-        return "CacheSpec[" + agreement.id() + ", expiry " + format(times.expiry)
-                + ", absence " + format(times.absence) + ", longestLoad " + format(times.maxLoad)
-                + ", waitForOthers " + format(times.maxWait)
-                + (times.refreshAhead.toMillis() == 0 ? "" : ", refreshAhead " + format(times.refreshAhead))
+        return "CacheSpec[" + agreement.id() + ", expiry " + Durations.format(times.expiry)
+                + ", absence " + Durations.format(times.absence) + ", longestLoad " + Durations.format(times.maxLoad)
+                + ", waitForOthers " + Durations.format(times.maxWait)
+                + (times.refreshAhead.toMillis() == 0 ? "" : ", refreshAhead " + Durations.format(times.refreshAhead))
                 + (followSpec == null
                         ? ""
-                        : ", follows " + followSpec.describeRules() + " within " + format(followSpec.bound()))
-                + (times.staleIfError.isZero() ? "" : ", staleIfError " + format(times.staleIfError))
+                        : ", follows " + followSpec.describeRules() + " within " + Durations.format(followSpec.bound()))
+                + (times.staleIfError.isZero() ? "" : ", staleIfError " + Durations.format(times.staleIfError))
                 + (bypass ? "" : ", no bypass")
                 + (replicas == null ? "" : replicas ? ", replicas" : ", no replicas")
                 + (near == null ? "" : ", near " + near.maxEntries() + " entries, lease " + near.lease()) + "]";

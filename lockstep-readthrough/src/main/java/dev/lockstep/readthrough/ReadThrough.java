@@ -357,10 +357,9 @@ public final class ReadThrough<K, V> {
     private void warnIfNeverOlder() {
         if (invalidator != null) {
             warnings.warnOnce(
-                    "changed() was called on the cache '{}', whose consistency level is 'never-older'. This may leave"
-                            + " stale values until they expire. For this application's own writes, call"
-                            + " changing(connection, keys) before the commit. Use changed() only for writes made outside"
-                            + " the application",
+                    "The cache '{}' may serve stale values, because changed() evicts only after the commit. For"
+ + " strong consistency (never-older), call changing(connection, keys) before the commit instead."
+ + " Use changed() only for writes made by other applications",
                     keyspace);
         }
     }

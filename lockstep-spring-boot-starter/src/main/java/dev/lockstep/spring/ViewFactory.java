@@ -53,9 +53,9 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
                 && properties.staleness() == null
                 && properties.view() == null
                 && readFrom.equals(Optional.of(ReadFrom.UPSTREAM_PREFERRED))) {
-            log.warn("With read-from=upstream-preferred, Lockstep reads only from the primary, so reads block during a"
-                    + " failover. To read from a replica during a failover, set lockstep.view=primary-preferred."
-                    + " To keep this behavior and silence this warning, set lockstep.view=primary");
+            log.warn("Lockstep treats read-from=upstream-preferred as primary-only, so reads block during a failover."
+ + " Set lockstep.view=primary-preferred to fall back to a replica, or lockstep.view=primary to"
+ + " silence this warning");
         }
         return new ViewFactory(properties, reads, builder -> {
             if (preferReplicas != null && !preferReplicas.isBlank()) {

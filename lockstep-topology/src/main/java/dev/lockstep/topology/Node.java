@@ -33,7 +33,7 @@ public record Node(
     /** The {@link #problem} text of a server whose first poll has not completed. */
     public static final String NOT_ASKED = "not asked yet";
 
-    /** The problem of a replica at whose address another server answers. */
+    /** The {@link #problem} text of a replica at whose address another server answers. */
     public static final String FOREIGN = "from here, its address leads to another server with other data";
 
     /** A node whose problem, if it has one, is only known as text. */

@@ -6,7 +6,7 @@ import java.util.Map;
 
 /**
  * A client guarantee that needs more from an endpoint than data commands, and so may not hold on a managed service or behind a proxy. A
- * "replication history" is the replication ID and offset in {@code INFO replication}. The numbers refer to the manual's list of guarantees.
+ * "replication history" is the replication ID and offset in {@code INFO replication}.
  *
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  *

@@ -25,8 +25,8 @@ public final class ShellText {
     private static final Pattern COMMAND = Pattern.compile("(redis-cli |REDISCLI_AUTH=|lockstep |for i in ).*");
     /** Shell metacharacters, a repeated space (which a shell would drop), and a word's leading = (which zsh expands). */
     private static final Pattern NEEDS_ESCAPE = Pattern.compile("[\\p{ASCII}&&[^\\w@%+=:,./ -]]|(?<= )[ =]");
-    /** Text that needs no quotes: at worst, a glob in it expands to file names. */
-    private static final Pattern SAFE_UNQUOTED = Pattern.compile("[\\p{L}\\p{N}_@%+=:,./ #*?-]*");
+    /** Text that needs no quotes. A glob does need them: if it matches no file, zsh skips the rest of the paste. */
+    private static final Pattern SAFE_UNQUOTED = Pattern.compile("[\\p{L}\\p{N}_@%+=:,./ #’-]*");
 
     private static final Pattern ACTIVE_IN_DOUBLE_QUOTES = Pattern.compile("[\"$`\\\\!]");
 
@@ -56,9 +56,14 @@ public final class ShellText {
                 : decision.substring(DECISION_PREFIX.length());
     }
 
+    /** Removes control characters. In a server's text, a line break or a key such as Ctrl-U could start a command. */
+    public static String oneLine(String text) {
+        return text.replaceAll("\\p{Cc}+", " ");
+    }
+
     /** Any text on one line, and in quotes if a shell would act on a part of it. Its first word must not be a program's name. */
     public static String inert(String text) {
-        String line = text.replaceAll("\\p{Cc}+", " ");
+        String line = oneLine(text);
         if (SAFE_UNQUOTED.matcher(line).matches()) {
             return line;
         }

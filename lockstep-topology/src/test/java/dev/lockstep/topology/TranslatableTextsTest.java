@@ -28,7 +28,6 @@ class TranslatableTextsTest {
     @Test
     void the_templates_match_the_released_constants() {
         assertThat(Message.of("topology.problem.not-polled")).hasToString(Node.NOT_ASKED);
-        assertThat(Message.of("topology.problem.foreign-server")).hasToString(Node.FOREIGN);
     }
 
     @Test

@@ -88,8 +88,8 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--release",
             paramLabel = "NAME",
-            description = "Unpin this restore point, so that --keep can delete it, and exit. When the source loses"
-                    + " many keys, the backup automatically pins the last restore point before the loss.",
+            description = "Unpin a restore point and exit. The backup automatically pins the last restore point before a"
+ + " major data loss, which exempts it from --keep.",
             order = 6)
     private @Nullable String momentToRelease;
 
@@ -125,8 +125,8 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--upload-lag",
             paramLabel = "TIME",
-            description = "Maximum time between a write and its upload by the --after program. A lower value creates"
-                    + " more files. At least 1m. Default: 1h.",
+            description = "Maximum delay before a write is passed to the --after program for upload. A shorter delay"
+ + " creates more files. Minimum: 1m. Default: 1h.",
             order = 9)
     private Duration uploadLag = Duration.ofHours(1);
 

@@ -1,8 +1,8 @@
 package dev.lockstep.cli.data;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.cli.shared.DurationConverter;
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
 import dev.lockstep.sync.BackupListing;

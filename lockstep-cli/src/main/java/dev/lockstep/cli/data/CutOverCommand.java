@@ -54,7 +54,7 @@ import picocli.CommandLine.Option;
 public final class CutOverCommand implements Callable<Integer> {
 
     static final String STOP_THE_WRITERS =
-            "Stop the writers now. The cut-over detects when writes have stopped, and then reports when to switch.";
+            "Stop the writers now. This command detects that they have stopped, and tells you when to switch.";
 
     @Option(
             names = "--to",
@@ -90,9 +90,8 @@ public final class CutOverCommand implements Callable<Integer> {
     @Option(
             names = "--quiet-for",
             paramLabel = "TIME",
-            description = "How long the source must receive no writes before the cut-over continues. Applies only if"
-                    + " you stop the writers yourself, as with --no-pause. Default: 1.5s, or longer if writes were"
-                    + " infrequent.",
+            description = "If you stop the writers yourself (see --no-pause), how long the source must be free of writes"
+ + " before the cut-over continues. Default: 1.5s, or longer for a source with infrequent writes.",
             order = 4)
     private Duration quietPeriod = Duration.ZERO;
 
@@ -105,8 +104,8 @@ public final class CutOverCommand implements Callable<Integer> {
 
     @Option(
             names = "--source-lost",
-            description = "Promote the target when the source is down. A running sync first applies the data it has"
-                    + " received. Writes that sync has not received are lost.",
+            description = "Fail over to the target when the source is down. Writes that sync has already buffered are"
+ + " applied first; any later writes are lost.",
             order = 10)
     private boolean sourceLost;
 
@@ -126,8 +125,7 @@ public final class CutOverCommand implements Callable<Integer> {
 
     @Option(
             names = "--ignore-live-source",
-            description = "With --source-lost, proceed even if the running sync does not confirm that the source is"
-                    + " unreachable.",
+            description = "With --source-lost, fail over even if the source may still be reachable.",
             order = 13)
     private boolean ignoreLiveSource;
 
@@ -200,9 +198,8 @@ public final class CutOverCommand implements Callable<Integer> {
     private String adviceAfterFailure(CutOverFacts facts) {
         return "The sync keeps running"
                 + (facts.exitCode() == ExitCode.FINDINGS
-                        ? ". To fix the differences, first make sure that only sync writes to the target. Then force"
-                                + " a new full copy by deleting the sync's checkpoint key: run DEL '"
-                                + checkpointKey() + "' on the target"
+                        ? ". To fix the differences, make sure that nothing else writes to the target. Then force a new"
+ + " full copy by running DEL '" + checkpointKey() + "' on the target"
                         : "");
     }
 

@@ -54,9 +54,9 @@ final class KeySelectionOptions {
     @Option(
             names = "--copy-name",
             paramLabel = "NAME",
-            description = "Name of this sync, required if several syncs write to one target. Their keys must not"
-                    + " overlap; use --include, --map-prefix or --map-database. A sync with a name never deletes"
-                    + " function libraries from the target.",
+            description = "Name of this sync job. Required if several jobs write to the same target, in which case their"
+ + " keys must not overlap (see --include, --map-prefix and --map-database). A named job never"
+ + " deletes function libraries from the target.",
             order = 7)
     private @Nullable String copyName;
 

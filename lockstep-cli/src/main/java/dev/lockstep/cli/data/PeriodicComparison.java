@@ -1,8 +1,8 @@
 package dev.lockstep.cli.data;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyListener;

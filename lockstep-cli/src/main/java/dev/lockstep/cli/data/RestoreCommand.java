@@ -120,18 +120,18 @@ public final class RestoreCommand implements Callable<Integer> {
     @Option(
             names = "--expiry",
             paramLabel = "HOW",
-            description = "How to restore TTLs. true: keep the original expiry times, so keys that have expired"
-                    + " since are not restored. as-then: give each key the TTL it had at the restore point."
-                    + " Default: true.",
+            description = "How to restore TTLs. 'true' keeps the original expiry times, so keys that have since expired"
+ + " are skipped. 'as-then' gives each key the remaining TTL that it had at the restore point."
+ + " Default: true.",
             order = 9)
     private Expiry expiry = Expiry.TRUE;
 
     @Option(
             names = "--existing",
             paramLabel = "WHAT",
-            description = "How to handle selected keys that are already in the target. fail: restore nothing."
-                    + " keep: keep them and add the missing keys. replace: delete them first. wipe: empty the"
-                    + " whole target first. Default: fail.",
+            description = "What to do if the target already has keys: fail (restore nothing), keep (add only the missing"
+ + " keys), replace (first delete the keys that match the filters) or wipe (first empty the"
+ + " target). Default: fail.",
             order = 10)
     private Existing existing = Existing.FAIL;
 

@@ -29,9 +29,8 @@ final class ServiceOptions {
     @Option(
             names = "--listen",
             paramLabel = "ADDRESS",
-            description = "Serve /metrics, /healthz and /readyz over HTTP, and the sync status for the watch"
-                    + " command's --copy option. ADDRESS is HOST:PORT, or just a port such as 9641 to listen on"
-                    + " 127.0.0.1.",
+            description = "Serve /metrics, /healthz and /readyz over HTTP on HOST:PORT. A port alone binds to 127.0.0.1."
+ + " 'lockstep watch --copy' reads the sync status from this address.",
             order = 40)
     private @Nullable String listen;
 

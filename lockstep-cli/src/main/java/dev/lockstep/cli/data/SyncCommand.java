@@ -105,9 +105,8 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--member",
             paramLabel = "I/N",
-            description = "Split the sync of a cluster across N processes, each with its own --spool. This"
-                    + " process is number I (0 to N-1) and copies only its share of the slots. Default: a"
-                    + " single process.",
+            description = "Run as process I (0 to N-1) of N processes that sync a cluster together. Each process copies"
+ + " its share of the slots, and needs its own --spool. Default: a single process.",
             order = 11)
     private Member member = Member.ONLY;
 
@@ -131,11 +130,10 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--existing",
             paramLabel = "WHAT",
-            description = "How to handle keys already in the target when a new sync starts. replace: delete those"
-                    + " that are not in the source. fail: refuse to start. wipe: empty the target first. keep (files"
-                    + " only): keep them and add the missing keys. Default: fail for files, otherwise replace. As a"
-                    + " safeguard, if the source is empty, the target's keys are deleted only if you set this option"
-                    + " explicitly.",
+            description = "What to do if the target already has keys: replace (delete those that are not in the source),"
+ + " fail (refuse to start), wipe (first empty the target) or keep (add only the missing keys;"
+ + " files only). Default: fail for files, otherwise replace. An empty source never empties the"
+ + " target unless you set this option.",
             order = 10)
     private Existing existing = Existing.REPLACE;
 
@@ -158,16 +156,15 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--accept-loss",
-            description = "Continue even if the source has lost more than half of its keys, for example in a restart."
-                    + " Those keys are then deleted from the target too. Once the target has caught up, another such"
-                    + " loss stops the sync as usual.",
+            description = "Continue even if the source has lost more than half of its keys, for example in a restart, and"
+ + " delete those keys from the target too. Applies only until the target has caught up.",
             order = 15)
     private boolean acceptLoss;
 
     @Option(
             names = "--pin-target",
-            description = "Record the identity of the target in the spool directory, and refuse to restart if --to"
-                    + " points to a different, non-empty deployment. Recommended if sync is restarted automatically.",
+            description = "Remember which deployment is the target, and refuse to restart if --to later points to a"
+ + " different one that contains keys. Recommended if sync is restarted automatically.",
             order = 15)
     private boolean pinTarget;
 
@@ -246,8 +243,8 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--writes-stopped",
-            description = "With --cut-over, confirm that you have stopped all writers, for a source that cannot"
-                    + " pause writes. The cut-over fails if a client still writes.",
+            description = "With --cut-over, do not pause the source, because you have already stopped all writers. Use"
+ + " this if the source rejects CLIENT PAUSE. The cut-over fails if a client is still writing.",
             order = 23)
     private boolean writesStopped;
 
@@ -261,8 +258,8 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--overwrite-cut-over",
             paramLabel = "TIME",
-            description = "Allow sync to overwrite a target that has already been cut over. TIME must match the time"
-                    + " of that cut-over, which sync prints when run without this option.",
+            description = "Overwrite a target even though the application has already been cut over to it. To confirm,"
+ + " pass the time of that cut-over, as shown in sync's error message.",
             converter = CutOverTimeConverter.class,
             order = 25)
     private @Nullable Instant overwriteCutOver;

@@ -1,7 +1,7 @@
 package dev.lockstep.cli.data;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
@@ -148,13 +148,10 @@ final class SyncLog implements SyncListener, CutOverListener {
         return switch (progress.phase()) {
             case CONNECTING -> "stopped while connecting; the next run resumes from any progress saved in the target";
             case FULL_COPY ->
-                "the full copy stopped after " + Plural.of(progress.keys(), "key")
-                        + "; the next run can resume the copy only if the source's snapshot was fully downloaded to"
-                        + " the spool directory";
+                "the full copy stopped after " + Plural.of(progress.keys(), "key") + ". The next run resumes it if the snapshot was fully downloaded, and otherwise starts over";
             case CATCH_UP, LIVE ->
-                "the target has all writes up to replication offset " + progress.applied()
-                        + "; the next run resumes there if the spool directory or the source's replication"
-                        + " backlog still has the later writes";
+                "the target has all writes up to replication offset " + progress.applied() + ". The next run resumes from there, provided the later writes are still on disk or in the"
+ + " source's replication backlog";
         };
     }
 }

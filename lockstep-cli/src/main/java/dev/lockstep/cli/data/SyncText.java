@@ -1,11 +1,11 @@
 package dev.lockstep.cli.data;
+import dev.lockstep.topology.internal.Plural;
 
 import static org.jline.utils.AttributedStyle.DEFAULT;
 import static org.jline.utils.AttributedStyle.GREEN;
 import static org.jline.utils.AttributedStyle.YELLOW;
 
 import dev.lockstep.cli.data.SyncFacts.ShardFacts;
-import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
 import java.util.ArrayList;

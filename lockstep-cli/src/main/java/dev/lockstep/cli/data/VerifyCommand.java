@@ -90,9 +90,8 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(
             names = "--max-age",
             paramLabel = "TIME",
-            description = "Check that the backup is current. Exit with 3 if the latest restore point is unusable or"
-                    + " older than TIME, or if the backed-up server no longer receives the application's writes."
-                    + " Gaps in the backup before the latest restore point do not fail this check.",
+            description = "Exit with 3 unless the latest restore point is usable and newer than TIME, and the backed-up"
+ + " server is still in use. Earlier gaps in the backup are ignored.",
             order = 2)
     private @Nullable Duration maxAge;
 
@@ -143,8 +142,8 @@ public final class VerifyCommand implements Callable<Integer> {
             paramLabel = "WHAT",
             split = ",",
             description =
-                    "Ignore features that sync dropped; pass the same value as for sync --lose. With field-expiry, the"
-                            + " TTLs of hash fields are not compared.",
+                    "Ignore metadata that sync was allowed to discard. Pass the same value as for sync --lose, such"
+ + " as field-expiry to ignore hash field TTLs.",
             order = 10)
     private String[] droppedFeatures = {};
 

@@ -1,7 +1,7 @@
 package dev.lockstep.cli.data;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.cli.shared.Table;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.verify.Difference;
@@ -79,9 +79,12 @@ record VerifyFacts(
                 Plural.of(keys, "key"),
                 differing,
                 unsettled == 0 ? "" : String.format(Locale.ROOT, ", %,d inconclusive", unsettled)));
+        if (differing > keys) {
+            output.line("The differences include keys that exist only in the target.");
+        }
         if (member != null) {
-            output.line("Only this part of the keys was compared. To compare all keys, run verify once for each value"
-                    + " of --member. Source and target are equal if every run reports EQUAL.");
+            output.line("Only the subset of keys selected by --member was compared. Source and target are equal if"
+ + " verify reports EQUAL for every subset.");
         }
         if (noKeyChosen) {
             output.line("No key in the source or target" + (member == null ? "" : " that is assigned to this --member")

@@ -95,9 +95,9 @@ final class DrillOptions {
     @Option(
             names = "--without-psync",
             paramLabel = "HOW",
-            description = "With --workload sync, deny PSYNC on the source, so that sync must detect changes by another"
-                    + " method: tracking (CLIENT TRACKING), events (keyspace notifications) or none (repeated"
-                    + " full scans). Uses a fixed set of faults and, by default, 2000 writes per second.",
+            description = "With --workload sync, disable PSYNC on the source, and test how sync detects changes without"
+ + " it: tracking (CLIENT TRACKING), events (keyspace notifications) or none (repeated full scans)."
+ + " The faults are fixed, and the default rate is 2000 writes per second.",
             order = 11)
     private @Nullable String withoutPsync;
 
@@ -123,11 +123,9 @@ final class DrillOptions {
     @Option(
             names = "--faults",
             paramLabel = "LIST",
-            description = "Comma-separated faults to inject; an unknown name prints the valid names. By default,"
-                    + " --workload client injects all faults, and --workload database injects slot migrations and"
-                    + " faults on the Redis primary. --workload sync defaults to 'usual', which omits empty-source,"
-                    + " exchange-source and the faults that cause lag. Atomic and cancelled slot migrations run only"
-                    + " if you list them.",
+            description = "Comma-separated faults to inject. Pass an unknown name to list them. The default depends on"
+ + " --workload: all faults for client, slot migrations and primary faults for database, and the"
+ + " set 'usual' for sync. Atomic and cancelled slot migrations are never included by default.",
             order = 3)
     private @Nullable String faults;
 
@@ -199,15 +197,15 @@ final class DrillOptions {
     @Option(
             names = "--older-release",
             paramLabel = "JAR",
-            description = "With --workload database, test a rolling upgrade from this older lockstep.jar. The older"
-                    + " version creates the tables and runs in half of the application processes.",
+            description = "With --workload database, simulate a rolling upgrade: half of the application processes run"
+ + " this older lockstep.jar, which also creates the database tables.",
             order = 16)
     private @Nullable Path olderRelease;
 
     @Option(
             names = "--no-controls",
-            description = "With --workload database, test only Lockstep's caches. Skips the conventional caches that"
-                    + " otherwise run for comparison, which reduces the load.",
+            description = "With --workload database, reduce the load by skipping the conventional caches that normally run"
+ + " as a baseline.",
             order = 17)
     private boolean noControls;
 

@@ -1,9 +1,9 @@
 package dev.lockstep.cli.operate;
+import dev.lockstep.topology.internal.Plural;
 
 import static org.jline.utils.AttributedStyle.BOLD;
 import static org.jline.utils.AttributedStyle.DEFAULT;
 
-import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.NotChecked;
@@ -41,6 +41,13 @@ final class DoctorSummary {
     /** @param terminalColumns the terminal's width; 0 if unknown */
     DoctorSummary(int terminalColumns) {
         columns = terminalColumns <= 0 ? MAX_COLUMNS : Math.max(MIN_COLUMNS, Math.min(MAX_COLUMNS, terminalColumns));
+    }
+
+    /** Wraps one line of another report behind the gutter. */
+    static List<AttributedString> wrap(AttributedString line, int terminalColumns) {
+        DoctorSummary summary = new DoctorSummary(terminalColumns);
+        summary.paragraph("", INDENT + INDENT, line);
+        return summary.lines();
     }
 
     List<AttributedString> lines() {
@@ -112,7 +119,7 @@ final class DoctorSummary {
     private void step(String line) {
         if (ShellText.isCommand(line) || ShellText.isDecision(line)) {
             String command = ShellText.isCommand(line) ? line : "# " + ShellText.commandOf(line);
-            lines.add(new AttributedString(GUTTER + INDENT + INDENT + oneLine(command)));
+            lines.add(new AttributedString(GUTTER + INDENT + INDENT + ShellText.oneLine(command)));
         } else {
             text(INDENT, line);
         }
@@ -189,12 +196,16 @@ final class DoctorSummary {
         paragraph(indent, INDENT + INDENT, start, startStyle, rest);
     }
 
-    /** Wraps at spaces. A word that is longer than a line stays whole. */
     private void paragraph(String indent, String furtherIndent, String start, AttributedStyle startStyle, String rest) {
         AttributedString text = new AttributedStringBuilder()
-                .append(oneLine(start), startStyle)
-                .append(oneLine(rest))
+                .append(ShellText.oneLine(start), startStyle)
+                .append(ShellText.oneLine(rest))
                 .toAttributedString();
+        paragraph(indent, furtherIndent, text);
+    }
+
+    /** Wraps at spaces. A word that is longer than a line stays whole. */
+    private void paragraph(String indent, String furtherIndent, AttributedString text) {
         String plain = text.toString();
         String margin = GUTTER + indent;
         for (int from = 0; from < plain.length(); ) {
@@ -218,10 +229,5 @@ final class DoctorSummary {
     private static int wordEnd(String text, int from) {
         int space = text.indexOf(' ', from);
         return space < 0 ? text.length() : space;
-    }
-
-    /** A line break or a key such as Ctrl-U in a server's text would get past the gutter. */
-    static String oneLine(String text) {
-        return text.replaceAll("\\p{Cc}+", " ");
     }
 }

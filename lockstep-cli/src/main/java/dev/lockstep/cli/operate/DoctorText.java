@@ -1,4 +1,6 @@
 package dev.lockstep.cli.operate;
+import java.util.function.UnaryOperator;
+import dev.lockstep.topology.internal.Plural;
 
 import static org.jline.utils.AttributedStyle.BOLD;
 import static org.jline.utils.AttributedStyle.CYAN;
@@ -6,7 +8,6 @@ import static org.jline.utils.AttributedStyle.DEFAULT;
 import static org.jline.utils.AttributedStyle.RED;
 import static org.jline.utils.AttributedStyle.YELLOW;
 
-import dev.lockstep.cli.shared.Plural;
 import dev.lockstep.cli.shared.Table;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
@@ -44,7 +45,7 @@ final class DoctorText {
         lines.add(Table.styled(ShellText.inert(report.deployment()), BOLD));
         lines.add(new AttributedString(totals(report.servers(), report.findings())));
         appendFindings(report.findings(), lines);
-        lines.addAll(limitations(report.notChecked(), report.unkeptPromises()));
+        lines.addAll(limitations(report.notChecked(), report.unkeptPromises(), ShellText::inert));
         lines.add(AttributedString.EMPTY);
         return lines;
     }
@@ -96,18 +97,18 @@ final class DoctorText {
     }
 
     /** Lists the skipped checks and the client guarantees that this deployment does not support. Empty if there are none. */
-    static List<AttributedString> limitations(List<NotChecked> notChecked, Map<Promise, String> unsupported) {
+    static List<AttributedString> limitations(List<NotChecked> notChecked, Map<Promise, String> unsupported, UnaryOperator<String> escape) {
         List<AttributedString> lines = new ArrayList<>();
-        appendNotChecked(notChecked, lines);
+        appendNotChecked(notChecked, escape, lines);
         if (!unsupported.isEmpty()) {
             lines.add(AttributedString.EMPTY);
-            Promises.describe(unsupported).forEach(text -> lines.add(new AttributedString(ShellText.inert(text))));
+            Promises.describe(unsupported).forEach(text -> lines.add(new AttributedString(escape.apply(text))));
         }
         return lines;
     }
 
     /** One line for each server and reason. */
-    private static void appendNotChecked(List<NotChecked> notChecked, List<AttributedString> lines) {
+    private static void appendNotChecked(List<NotChecked> notChecked, UnaryOperator<String> escape, List<AttributedString> lines) {
         Map<String, List<String>> codesByReason = new LinkedHashMap<>();
         for (NotChecked rule : notChecked) {
             codesByReason
@@ -118,7 +119,7 @@ final class DoctorText {
             lines.add(AttributedString.EMPTY);
             lines.add(new AttributedString("Not checked:"));
             codesByReason.forEach((why, codes) -> lines.add(
-                    new AttributedString(MARGIN + ShellText.inert(why + " (" + String.join(", ", codes) + ")"))));
+                    new AttributedString(MARGIN + escape.apply(why + " (" + String.join(", ", codes) + ")"))));
         }
     }
 }

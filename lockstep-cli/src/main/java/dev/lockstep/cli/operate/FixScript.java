@@ -42,7 +42,7 @@ final class FixScript {
                 if (ShellText.isCommand(line)) {
                     lines.add(line);
                 } else if (ShellText.isDecision(line)) {
-                    disabled(DoctorSummary.oneLine(ShellText.commandOf(line)), lines);
+                    disabled(ShellText.oneLine(ShellText.commandOf(line)), lines);
                 } else {
                     comment(line, lines);
                 }
@@ -60,9 +60,18 @@ final class FixScript {
         }
     }
 
+    /** Replaces the punctuation of ordinary prose that would need quotes. */
+    private static String withoutShellSyntax(String text) {
+        return ShellText.oneLine(text)
+                .replaceAll(" \\(([^()]*)\\)(?=[.,:;]|$)", ", $1")
+                .replaceAll(" \\(([^()]*)\\)", ", $1,")
+                .replace("; ", " - ")
+                .replace('\'', '’');
+    }
+
     private static void comment(String text, List<String> lines) {
         StringBuilder line = new StringBuilder();
-        for (String word : DoctorSummary.oneLine(text).split(" ", -1)) {
+        for (String word : withoutShellSyntax(text).split(" ", -1)) {
             if (!line.isEmpty() && line.length() + word.length() > COLUMNS) {
                 lines.add("# " + ShellText.inert(line.toString().strip()));
                 line.setLength(0);

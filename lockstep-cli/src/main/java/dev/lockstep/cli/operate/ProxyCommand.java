@@ -119,8 +119,8 @@ public final class ProxyCommand implements Callable<Integer> {
 
     @Option(
             names = "--lend-certificate",
-            description = "Present the proxy's TLS client certificate, which is set in the URI, to Redis on behalf of"
-                    + " every client.",
+            description = "Authenticate every client connection to Redis with the proxy's own TLS certificate (certFile in"
+ + " the URI).",
             order = 23)
     private boolean lendCertificate;
 

@@ -1,4 +1,6 @@
 package dev.lockstep.cli.operate;
+import java.util.function.UnaryOperator;
+import java.util.function.Function;
 
 import static org.jline.utils.AttributedStyle.BOLD;
 import static org.jline.utils.AttributedStyle.DEFAULT;
@@ -21,8 +23,8 @@ import org.jline.utils.AttributedString;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Formats the output of {@code status} as text. No information is conveyed by colour alone. Text from servers goes through
- * {@code ShellText.inert}, which makes it harmless if it is pasted into a shell.
+ * Formats the output of {@code status} as text. No information is conveyed by colour alone. Text from servers is harmless if
+ * it is pasted into a shell.
  */
 final class StatusText {
     /* The tables fit into 80 columns unless an address is long. To keep them narrow, problems are printed above them. */
@@ -31,23 +33,50 @@ final class StatusText {
 
     private StatusText() {}
 
+    /** The form for redirected output. */
     static List<AttributedString> lines(DeploymentStatus status) {
+        return lines(status, ShellText::inert, List::of);
+    }
+
+    /** The form for a terminal. Like the short report of {@code doctor}, it puts prose behind a gutter instead of quoting it. */
+    static List<AttributedString> terminalLines(DeploymentStatus status, int columns) {
+        return lines(status, ShellText::oneLine, line -> DoctorSummary.wrap(line, columns));
+    }
+
+    private static List<AttributedString> lines(
+            DeploymentStatus status,
+            UnaryOperator<String> escape,
+            Function<AttributedString, List<AttributedString>> layout) {
         List<AttributedString> lines = new ArrayList<>();
-        lines.add(new AttributedString(ShellText.inert(status.uri()) + "  at " + status.observedAt()));
+        summary(status, escape).forEach(line -> lines.addAll(layout.apply(line)));
+        lines.add(AttributedString.EMPTY);
+        appendShards(status, lines);
+        if (!status.sentinels().isEmpty()) {
+            lines.add(AttributedString.EMPTY);
+            lines.addAll(sentinels(status.sentinels()).lines());
+        }
+        DoctorText.limitations(status.notChecked(), status.unkeptPromises(), escape)
+                .forEach(line -> lines.addAll(line.isEmpty() ? List.of(line) : layout.apply(line)));
+        return lines;
+    }
+
+    private static List<AttributedString> summary(DeploymentStatus status, UnaryOperator<String> escape) {
+        List<AttributedString> lines = new ArrayList<>();
+        lines.add(new AttributedString(escape.apply(status.uri()) + "  at " + status.observedAt()));
         if (status.isCluster()) {
             lines.add(new AttributedString(formatNumber((long) status.coveredSlots(), "") + " of "
                     + formatNumber((long) DeploymentStatus.SLOTS, "") + " slots are covered"));
         }
         if (status.backup() != null) {
-            lines.add(new AttributedString(ShellText.inert(status.backup().summary())));
+            lines.add(new AttributedString(escape.apply(status.backup().summary())));
         }
         List<FindingStatus> findings = status.findings().stream()
                 .filter(finding -> !finding.awaitsFailover())
                 .toList();
         for (FindingStatus finding : findings) {
-            lines.add(text(finding));
+            lines.add(text(finding, escape));
             if (finding.kind().equals("no-primary")) {
-                lines.add(new AttributedString("  " + ShellText.inert(finding.advice())));
+                lines.add(new AttributedString("  " + escape.apply(finding.advice())));
             }
         }
         if (findings.size() < status.findings().size()
@@ -57,19 +86,12 @@ final class StatusText {
         if (!findings.stream().allMatch(FindingStatus::failoverExpected)) {
             lines.add(new AttributedString("For risks and fixes, run lockstep doctor"));
         }
-        status.notes().forEach(note -> lines.add(new AttributedString("NOTE: " + ShellText.inert(note.text()))));
-        lines.add(AttributedString.EMPTY);
-        appendShards(status, lines);
-        if (!status.sentinels().isEmpty()) {
-            lines.add(AttributedString.EMPTY);
-            lines.addAll(sentinels(status.sentinels()).lines());
-        }
-        lines.addAll(DoctorText.limitations(status.notChecked(), status.unkeptPromises()));
+        status.notes().forEach(note -> lines.add(new AttributedString("NOTE: " + escape.apply(note.text()))));
         return lines;
     }
 
-    private static AttributedString text(FindingStatus finding) {
-        String text = ShellText.inert(finding.text());
+    private static AttributedString text(FindingStatus finding, UnaryOperator<String> escape) {
+        String text = escape.apply(finding.text());
         return finding.isError()
                 ? Table.styled("ERROR: " + text, DEFAULT.foreground(RED))
                 : Table.styled("WARNING: " + text, DEFAULT.foreground(YELLOW));

@@ -57,8 +57,8 @@ public final class SwitchoverCommand implements Callable<Integer> {
 
     @Option(
             names = "--accept-differences",
-            description = "Proceed even if the new primary may reject the credentials or writes of applications, or"
-                    + " if the switchover would abort an atomic slot migration.",
+            description = "Proceed even if applications may be unable to authenticate or write to the new primary, or an"
+ + " atomic slot migration would be aborted.",
             order = 2)
     private boolean acceptDifferences;
 

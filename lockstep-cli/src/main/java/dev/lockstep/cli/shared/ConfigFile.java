@@ -184,8 +184,8 @@ final class ConfigFile {
             throw invalid(
                     value.getStartMark(),
                     key
-                            + " has \\x in double quotes, where YAML turns \\xNN into a Unicode character. To"
-                            + " specify a raw byte, use single quotes");
+                            + " contains \\x inside double quotes, which YAML reads as a Unicode character. For a raw byte,"
+ + " use single quotes");
         }
         return isQuoted(value) ? scalar.getValue() : scalar.getValue().strip(); // YAML ends a block with a line break
     }

@@ -112,8 +112,9 @@ class PastedReportsIT {
         PreflightSample.print(reported, output);
         Deployment deployment = Deployment.parse("redis://a", Map.of());
         Topology topology = new Topology(1, List.of(new Shard("a:1", List.of(SlotRange.ALL), 1, null, List.of())));
-        output.lines(StatusText.lines(DeploymentStatus.of(
-                "redis://a", deployment, new Snapshot(Instant.EPOCH, topology, List.of(), List.of(finding)), null)));
+        DeploymentStatus status = DeploymentStatus.of(
+                "redis://a", deployment, new Snapshot(Instant.EPOCH, topology, List.of(), List.of(finding)), null);
+        output.lines(StatusText.lines(status));
         return text.toString();
     }
 

@@ -91,8 +91,8 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                     && managers.operations().keySet().stream()
                             .anyMatch(name -> pattern.equals(names.match(name, /* ignoreOptions= */ true)))
                     && managers.extenderOf(pattern).hasComputedNames) {
-                caveat = "if the cache manager appends a tenant ID to the cache name, these settings apply only if"
-                        + " you configure them for a pattern such as " + pattern
+                caveat = "if your cache manager appends a tenant ID to cache names, configure these settings for a"
+ + " pattern such as " + pattern
                         + ":*";
             }
             if (caveat != null) {

@@ -67,7 +67,7 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
         private static final long serialVersionUID = 1;
 
         Abort() {
-            super("Thrown by Lockstep to end its inspection of a RedisCacheWriter; not an error", null, false, false);
+            super("Not an error: Lockstep throws this internally while inspecting a RedisCacheWriter", null, false, false);
         }
     }
 

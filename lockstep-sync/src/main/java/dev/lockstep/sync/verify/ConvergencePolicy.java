@@ -1,6 +1,6 @@
 package dev.lockstep.sync.verify;
+import dev.lockstep.topology.internal.Plural;
 
-import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.server.RoundTripTime;
 import java.time.Duration;
 
@@ -76,7 +76,7 @@ final class ConvergencePolicy {
      */
     String failureMessage(ComparisonRound last, Duration took, boolean overflowed) {
         String summary = "Keys change faster than they can be compared, so the cut-over was cancelled."
-                + " Comparing the last " + CountText.of(last.keyCount(), "changed key") + " took " + took.toMillis()
+                + " Comparing the last " + Plural.of(last.keyCount(), "changed key") + " took " + took.toMillis()
                 + " ms; expected at most " + maxRound.toMillis() + " ms. "
                 + (overflowed ? "The queue of changed keys did not fit into memory. " : "");
         String advice;
@@ -93,7 +93,7 @@ final class ConvergencePolicy {
 
     /** The warning that replaces {@link #failureMessage} if the user stops the writes manually. */
     static String warning(ComparisonRound last, Duration took) {
-        return "Comparing the last " + CountText.of(last.keyCount(), "changed key") + " took " + took.toMillis()
+        return "Comparing the last " + Plural.of(last.keyCount(), "changed key") + " took " + took.toMillis()
                 + " ms. " + describeLargeKeys(last)
                 + "The final comparison, after you stop the writers, will take about as long.";
     }

@@ -1,11 +1,11 @@
 package dev.lockstep.client.internal.call;
+import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
 import dev.lockstep.client.StaleReadException;
-import dev.lockstep.client.internal.runtime.Durations;
 import dev.lockstep.topology.NodeAddress;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisException;

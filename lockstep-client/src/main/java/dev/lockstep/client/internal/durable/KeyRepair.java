@@ -145,8 +145,8 @@ final class KeyRepair {
                         RepairPolicy.INVALIDATE);
             } else {
                 log.warn(
-                        "Shard {}: the latest writes to some keys were lost, and deleting those keys on {}"
-                                + " failed. They may hold stale values (keys affected: {}). Cause: {}",
+                        "Shard {}: cannot delete the keys on {} whose latest writes were lost, so they may hold stale"
+ + " values (keys affected: {}). Cause: {}",
                         shard.name(),
                         link,
                         keys.size(),

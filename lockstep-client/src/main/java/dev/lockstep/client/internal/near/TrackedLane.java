@@ -1,4 +1,5 @@
 package dev.lockstep.client.internal.near;
+import dev.lockstep.topology.internal.Durations;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
@@ -12,7 +13,6 @@ import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.primary.PrimaryLane;
 import dev.lockstep.client.internal.runtime.Backoff;
-import dev.lockstep.client.internal.runtime.Durations;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Promise;

@@ -1,4 +1,5 @@
 package dev.lockstep.client.internal.path;
+import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.NotSentException;
@@ -8,7 +9,6 @@ import dev.lockstep.client.internal.primary.IdlePool;
 import dev.lockstep.client.internal.route.ExclusiveLink;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.runtime.Backoff;
-import dev.lockstep.client.internal.runtime.Durations;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;

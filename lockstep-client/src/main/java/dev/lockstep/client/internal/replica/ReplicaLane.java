@@ -1,4 +1,5 @@
 package dev.lockstep.client.internal.replica;
+import dev.lockstep.topology.internal.Durations;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.ReplicaEvent;
@@ -9,7 +10,6 @@ import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.runtime.Backoff;
-import dev.lockstep.client.internal.runtime.Durations;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;

@@ -34,10 +34,9 @@ public final class PreferenceCheck {
                 .toList();
         if (!replicas.isEmpty() && --remainingChecks == 0) {
             log.warn(
-                    "No replica matches the configured preference, so reads use all replicas, such as {}. Check"
-                            + " preferReplicas (with Spring Boot, read-from or lockstep.prefer-replicas): a subnet or"
-                            + " regex must match a replica's host, and a zone must match its availability-zone setting"
-                            + " (Valkey only)",
+                    "No replica matches the configured preference, so reads go to any replica, such as {}. Check"
+ + " preferReplicas (in Spring Boot: read-from or lockstep.prefer-replicas). Subnets and regexes"
+ + " are matched against the replica's host, and zones against Valkey's availability-zone setting",
                     String.join(", ", replicas.stream().map(String::valueOf).toList()));
         }
     }

@@ -302,9 +302,9 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     private void warnOfRoleChange(Call call, NodeAddress server) {
         if (roleChanged.add(server)) {
             log.warn(
-                    "{} was executed on {}, the primary of shard {}. Lockstep sends commands to the current"
-                            + " primary, so after a role change your next command may run on a different server."
-                            + " To change the primary safely, use Lockstep.switchover() instead",
+                    "{} was executed on {}, the primary of shard {}. If this changes the server's role, your next"
+ + " command may be routed to a different server. To change the primary safely, use"
+ + " Lockstep.switchover() instead",
                     call.name(),
                     server,
                     name());

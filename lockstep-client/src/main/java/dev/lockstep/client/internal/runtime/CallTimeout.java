@@ -1,4 +1,5 @@
 package dev.lockstep.client.internal.runtime;
+import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.topology.FailoverTiming;
 import java.util.Objects;

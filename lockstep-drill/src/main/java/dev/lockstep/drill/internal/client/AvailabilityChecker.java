@@ -1,4 +1,5 @@
 package dev.lockstep.drill.internal.client;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.FaultKind;
@@ -111,6 +112,6 @@ final class AvailabilityChecker {
                         + outcome + (read.failure() == null ? "" : " at ")
                         + Formats.timestamp(read.returnedNanos())
                         + ". A replica should have served it: every replica was sufficiently up to date and responded to "
-                        + Formats.count(checkCount, "later read"));
+                        + Plural.of(checkCount, "later read"));
     }
 }

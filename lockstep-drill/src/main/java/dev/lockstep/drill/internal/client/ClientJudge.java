@@ -1,4 +1,5 @@
 package dev.lockstep.drill.internal.client;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.ClientResult;
@@ -111,7 +112,7 @@ final class ClientJudge {
                 invalidReasons.add(finding.anomaly().title() + ": " + count + " of " + finding.judged() + " checked");
             } else if (finding.judged() == 0 && applies(finding, history)) {
                 inconclusiveReasons.add("Cannot check for \""
-                        + finding.anomaly().title() + "\": the drill made no call that this check applies to");
+                        + finding.anomaly().title() + "\": the workload included no relevant calls");
             }
         }
         if (!invalidReasons.isEmpty()) {
@@ -149,7 +150,7 @@ final class ClientJudge {
             inconclusiveReasons.add("Cannot check replica reads: no read was served by a replica, although one was up");
         }
         for (Map.Entry<Key.Type, Long> missing : countUnreadableKeys(history).entrySet()) {
-            inconclusiveReasons.add(Formats.count(missing.getValue(), "key") + " of type " + missing.getKey()
+            inconclusiveReasons.add(Plural.of(missing.getValue(), "key") + " of type " + missing.getKey()
                     + " could not be read for the final check");
         }
         return new Verdict(

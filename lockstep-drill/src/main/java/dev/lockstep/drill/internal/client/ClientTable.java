@@ -1,4 +1,5 @@
 package dev.lockstep.drill.internal.client;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.ClientResult;
@@ -109,7 +110,7 @@ public final class ClientTable {
         }
         return figures.toldThere() == 0
                 ? ""
-                : "Lockstep warned of " + Formats.count(figures.toldThere(), "possibly lost write")
+                : "Lockstep warned of " + Plural.of(figures.toldThere(), "possibly lost write")
                         + " after the failover, but the final check found none missing.\n";
     }
 

@@ -146,8 +146,8 @@ final class LockstepAdapter implements ClientAdapter {
         }
         return List.of(
                 timeout,
-                "sessions are configured to notify the application if a failover loses data they have seen;"
-                        + " a quarter of them use OnRollback.FAIL, which additionally throws on the next read",
+                "every session is notified if a failover loses data that it has read or written; in a quarter of"
+ + " the sessions, the next read also throws (OnRollback.FAIL)",
                 "to test session handover, sessions are periodically exported as a token and restored from it",
                 usesDurableWrites()
                         ? "2% of calls are writes that wait for all replicas, and 2% are writes that wait for one replica"

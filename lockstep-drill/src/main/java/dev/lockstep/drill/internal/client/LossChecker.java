@@ -1,4 +1,5 @@
 package dev.lockstep.drill.internal.client;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.FaultWindow;
@@ -68,7 +69,7 @@ final class LossChecker implements Checker {
                 unreportedLosses.add(new Violation(
                         Anomaly.LOSS_NOT_REPORTED,
                         lost.get(lost.size() - 1).returnedNanos(),
-                        key.name() + ": " + Formats.count(lost.size(), "acknowledged write") + " lost, " + reportedCount
+                        key.name() + ": " + Plural.of(lost.size(), "acknowledged write") + " lost, " + reportedCount
                                 + " reported as lost"
                                 + (reportsLosses ? "" : "; failovers cannot explain all of the losses")));
             }
@@ -78,7 +79,7 @@ final class LossChecker implements Checker {
                         Anomaly.LOSS_MADE_UP,
                         0,
                         key.name() + ": no failover occurred, but the client reported "
-                                + Formats.count(reportedCount, "write") + " as lost (actually lost: " + lost.size()
+                                + Plural.of(reportedCount, "write") + " as lost (actually lost: " + lost.size()
                                 + ")"));
             }
             acknowledgedCount += writes.count();

@@ -1,4 +1,5 @@
 package dev.lockstep.drill.internal.copy;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.CopyResult.Judged;
 import dev.lockstep.drill.Verdict;
@@ -127,7 +128,7 @@ final class CopyVerifier {
     void addMonitorFinding(Judged finding) {
         add(finding);
         if (finding.judged() < MIN_SAMPLE_SIZE) {
-            markInconclusive("the drill read only " + Formats.count(finding.judged(), "value")
+            markInconclusive("the drill read only " + Plural.of(finding.judged(), "value")
                     + " from the target during the sync; a verdict requires at least " + MIN_SAMPLE_SIZE);
         }
     }
@@ -152,7 +153,7 @@ final class CopyVerifier {
                     CopyChecks.limitEvidence(evidence)));
             // Unsettled keys kept changing, so they could not be compared.
             if (result.unsettled() > 0) {
-                markInconclusive("lockstep verify could not compare " + Formats.count(result.unsettled(), "key")
+                markInconclusive("lockstep verify could not compare " + Plural.of(result.unsettled(), "key")
                         + ", including '" + result.unsettledKeys().get(0).key()
                         + "'. This can happen when a key keeps changing");
             }
@@ -174,7 +175,7 @@ final class CopyVerifier {
             return new Verdict(Verdict.Kind.INVALID, invalidReasons);
         }
         if (source.acknowledgedCount() < MIN_SAMPLE_SIZE) {
-            markInconclusive("the source acknowledged only " + Formats.count(source.acknowledgedCount(), "write")
+            markInconclusive("the source acknowledged only " + Plural.of(source.acknowledgedCount(), "write")
                     + "; a verdict requires at least " + MIN_SAMPLE_SIZE);
         }
         return new Verdict(

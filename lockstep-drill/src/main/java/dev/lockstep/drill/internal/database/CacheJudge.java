@@ -1,4 +1,5 @@
 package dev.lockstep.drill.internal.database;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.CacheResult;
 import dev.lockstep.drill.DatabaseFault;
@@ -180,10 +181,9 @@ final class CacheJudge {
                         + " checked")
                 .collect(Collectors.toCollection(ArrayList::new));
         if (conditions.stuckWriters() > 0) {
-            invalidReasons.add(Formats.count(conditions.stuckWriters(), "writer")
-                    + " did not recover from a fault, although writers without a cache had each completed "
-                    + WriterRecovery.TIMEOUT_TRANSACTIONS
-                    + " transactions since the fault");
+            invalidReasons.add(Plural.of(conditions.stuckWriters(), "writer")
+                    + " did not recover from a fault, while every baseline writer (without a cache) recovered and"
+ + " completed " + WriterRecovery.TIMEOUT_TRANSACTIONS + " transactions");
         }
         if (!invalidReasons.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, invalidReasons);
@@ -223,7 +223,7 @@ final class CacheJudge {
         }
         int unread = ItemTable.ROW_COUNT - history.finalStates().size();
         if (unread > 0) {
-            inconclusiveReasons.add(Formats.count(unread, "row") + " could not be read for the final check");
+            inconclusiveReasons.add(Plural.of(unread, "row") + " could not be read for the final check");
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

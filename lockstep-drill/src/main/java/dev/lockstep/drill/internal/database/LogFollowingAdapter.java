@@ -88,8 +88,8 @@ final class LogFollowingAdapter extends ReadThroughAdapter {
                 .toList();
         return plans.stream().anyMatch(plan -> plan.contains("(id=#key)"))
                 ? null
-                : "Cannot verify follow=auto: no cache could infer from its SQL queries which key to invalidate when"
-                        + " a row changes. Inferred rules: "
+                : "Cannot test automatic invalidation (follow=auto): no cache could work out from its SQL queries"
+ + " which keys depend on which rows. Inferred rules: "
                         + (plans.isEmpty() ? "none" : String.join("; ", plans));
     }
 }

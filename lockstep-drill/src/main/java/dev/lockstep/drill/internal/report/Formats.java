@@ -16,11 +16,6 @@ public final class Formats {
         return String.format(Locale.ROOT, "%,d", number);
     }
 
-    /** Such as {@code 1 fault} or {@code 2 faults}. */
-    public static String count(long number, String noun) {
-        return number(number) + " " + noun + (number == 1 ? "" : "s");
-    }
-
     /** Formats a share from 0 to 1. A negative share means that there was nothing to count. */
     public static String percent(double share) {
         return share < 0 ? "-" : String.format(Locale.ROOT, "%.1f%%", share * 100);

@@ -1,4 +1,5 @@
 package dev.lockstep.drill.internal.report;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.ClientResult;
@@ -23,8 +24,8 @@ public final class Headline {
     /** The verdict on the client under test, in one sentence. */
     public static String of(DrillResult result) {
         ClientResult client = result.clients().get(0);
-        String calls = Formats.count(client.figures().calls(), "call") + " across "
-                + Formats.count(result.faults().size(), "fault") + failoverSuffix(result) + ".";
+        String calls = Plural.of(client.figures().calls(), "call") + " across "
+                + Plural.of(result.faults().size(), "fault") + failoverSuffix(result) + ".";
         return verdictPhrase(result)
                 + switch (result.verdict().kind()) {
                     case VALID -> ": " + calls;
@@ -38,12 +39,12 @@ public final class Headline {
         ClientResult client = result.clients().get(0);
         if (serversLostWrites(result)) {
             return "Without the guard script, the servers lost "
-                    + Formats.count(client.figures().lost(), "write");
+                    + Plural.of(client.figures().lost(), "write");
         }
         return switch (result.verdict().kind()) {
             case VALID ->
                 client.name() + " met all guarantees" + (client.notJudged().isEmpty() ? "" : " that apply here");
-            case INVALID -> client.name() + " had " + Formats.count(client.violations(), "guarantee violation");
+            case INVALID -> client.name() + " had " + Plural.of(client.violations(), "guarantee violation");
             case UNKNOWN -> "The drill collected too little evidence";
         };
     }
@@ -87,7 +88,7 @@ public final class Headline {
                             + finding.anomaly().title());
                 }
             }
-            observations.add(Formats.count(control.figures().callsFailed(), "failed call"));
+            observations.add(Plural.of(control.figures().callsFailed(), "failed call"));
             observations.add("longest write outage "
                     + Formats.millis(control.figures().writes().stall()));
             sentences.add(control.name() + ", running concurrently on the same servers: "
@@ -97,6 +98,6 @@ public final class Headline {
     }
 
     private static String failoverSuffix(DrillResult result) {
-        return result.failovers() == 0 ? "" : " and " + Formats.count(result.failovers(), "failover");
+        return result.failovers() == 0 ? "" : " and " + Plural.of(result.failovers(), "failover");
     }
 }

@@ -183,14 +183,14 @@ public final class FollowerSupervisor {
     private static void warnOfUnfollowedTables(@Nullable String error, FollowedSchema schema) {
         if (error != null) {
             log.warn(
-                    "follow=auto cannot track some of the tables listed in {}, so values read from them get a short TTL"
-                            + " instead of invalidation. {}",
+                    "Automatic invalidation (follow=auto) cannot track some of the tables listed in {}, so values"
+ + " read from them expire after a short TTL instead. {}",
                     SettingNames.TABLES,
                     error);
         } else if (schema.relations().stream().allMatch(relation -> relation.table() == null)) {
             log.warn(
-                    "follow=auto has no tables to track, so all cached values get a short TTL instead of"
-                            + " invalidation. {}",
+                    "Automatic invalidation (follow=auto) has no tables to track, so all cached values expire after"
+ + " a short TTL instead. {}",
                     SettingNames.TABLES_ADVICE);
         }
     }

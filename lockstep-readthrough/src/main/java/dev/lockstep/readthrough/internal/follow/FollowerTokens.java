@@ -221,9 +221,10 @@ public final class FollowerTokens implements Tokens {
         if (!isInDefaultNamespace(entry) && !entry.readsDefaultSchema && unproven != null) {
             tokens.add(unproven);
             warnings.warnOnce(
-                    "Values of the cache '{}' with a non-default key prefix (such as a tenant's) get a short TTL"
-                            + " instead of invalidation, because they may come from another database schema. Add the"
-                            + " schema to each follow rule, as in public.product(id) or tenant_*.product(id)",
+                    "The cache '{}' has entries with a custom key prefix, such as a tenant ID. They may come from"
+ + " another database schema, so they are not invalidated, and expire after a short TTL instead. To"
+ + " invalidate them, include the schema in the cache's follow setting, as in public.product(id) or"
+ + " tenant_*.product(id)",
                     root);
         }
         return tokens;
@@ -234,8 +235,9 @@ public final class FollowerTokens implements Tokens {
         for (KeyRule rule : table.rules) {
             if (applies.test(rule)) {
                 warnings.warnOnce(
-                        "The cache '{}' has keys under the prefix '{}' that the follow rule {} cannot map to a row. Any"
-                                + " change to the rule's table evicts all of these keys, which lowers the hit rate",
+                        "The cache '{}' has keys with the prefix '{}' that cannot be matched to individual rows by the"
+ + " invalidation rule {}. Any change to that table therefore evicts all of these keys, which"
+ + " lowers the hit rate",
                         root,
                         prefix,
                         rule.text);

@@ -361,8 +361,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             }
             if (nanoClock.getAsLong() - deadlineNanos > 0) {
                 throw new SQLTransientException(
-                        "Cannot update the cache state in the table lockstep_gate: timed out because its row is"
-                                + " locked by an open transaction. Roll back your transaction and retry");
+                        "Timed out updating Lockstep's metadata table lockstep_gate, because an open transaction has"
+ + " locked its row. Roll back your transaction and retry");
             }
             LockSupport.parkNanos(FAST_POLL_NANOS); // others use the connection meanwhile
         }
@@ -426,10 +426,10 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         GateState next = GateDecision.nextState(snapshot, shards, nanoClock.getAsLong(), uniqueIds.get());
         if (!next.equals(snapshot.state())
                 && conflictDetector.recordAndDetectConflict(snapshot.state(), next, shards)) {
-            log.error("Another application caches this database in a different Redis deployment, so both caches"
-                    + " may return stale values. All processes that share the table lockstep_gate must use the"
-                    + " same Redis. If the other application caches different rows, give it its own Lockstep"
-                    + " tables in another schema");
+            log.error("Another application caches this database in a different Redis deployment, so both caches may"
+ + " return stale values. Point both applications at the same Redis. If they cache different rows,"
+ + " you can instead give each its own Lockstep metadata tables (lockstep_gate, lockstep_lock) in a"
+ + " separate schema");
         }
         return leases.suspend(
                 leases.restore(next, leaseId -> snapshot.isLeaseSuspended(leaseId, nanoClock.getAsLong())));
@@ -528,8 +528,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                 update(snapshot -> leases.releaseAll(snapshot.state()));
             } catch (SQLException | RuntimeException e) {
                 log.debug(
-                        "Cannot unregister this process's near caches during shutdown. Transactions in other processes"
-                                + " will still be delayed briefly on each eviction, as if these near caches were in use",
+                        "Cannot unregister this process's near caches at shutdown. Evictions in other processes will"
+ + " keep waiting briefly for these near caches to expire",
                         e); // until the cache is made again
             }
         }

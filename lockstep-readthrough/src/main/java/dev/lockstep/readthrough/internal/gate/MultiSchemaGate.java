@@ -106,10 +106,9 @@ public final class MultiSchemaGate implements Gate {
                 return lockIds; // no writer on this server can hold them
             }
             warnings.warnOnce(
-                    "The cache '{}' is bypassed to avoid stale values. Another application (schema {}) shares the cache,"
-                            + " and Lockstep cannot check that application for uncommitted writes. Cause: {} If that"
-                            + " application no longer runs, delete the Redis key lockstep:cache:{}:schemas, which lists"
-                            + " the schemas that share the cache",
+                    "The cache '{}' is bypassed to avoid stale reads: it is shared with an application in the schema"
+ + " {}, whose open transactions Lockstep cannot check. Cause: {} If that application has been"
+ + " retired, delete the Redis key lockstep:cache:{}:schemas",
                     keyspace,
                     schema,
                     SqlErrors.oneLineMessage(e),
@@ -164,11 +163,10 @@ public final class MultiSchemaGate implements Gate {
     private void warnOfOtherSchemas(Set<String> otherSchemas) {
         if (!otherSchemas.isEmpty()) {
             warnings.warnOnce(
-                    "Several applications share the cache '{}', but have their Lockstep tables in different schemas: {}"
-                            + " and {}. They overwrite each other's values, and may return stale values from a near cache"
-                            + " or after a Redis failure. Point all of them at the same Lockstep tables (the DataSource"
-                            + " passed as the third argument of CachedDatabase.of), or rename the cache if they cache"
-                            + " different data",
+                    "Several applications share the cache '{}', but have their Lockstep tables in different schemas:"
+ + " {} and {}. They overwrite each other's entries and may read stale values. If they cache"
+ + " different data, rename one of the caches. Otherwise, use one set of Lockstep tables, by"
+ + " passing the same DataSource as the third argument of CachedDatabase.of",
                     keyspace,
                     delegate.schema(),
                     otherSchemas);

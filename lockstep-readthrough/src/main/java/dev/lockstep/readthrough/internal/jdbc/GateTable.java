@@ -91,9 +91,9 @@ public final class GateTable {
                 && translated.isTableMissing())) {
             aliveTableDeniedIn = serverSession;
             warnings.warnOnce(
-                    "Cannot access the table lockstep_alive: {} Caching is not affected. The table is obsolete, so"
-                            + " drop it. If a script empties that table to reset the cache, make it run this instead:"
-                            + " update lockstep_gate set state = '', version = version + 1",
+                    "Cannot access the table lockstep_alive: {} Caching is not affected, and you can drop this"
+ + " obsolete table. If you used to empty it to reset the cache, run this instead: update"
+ + " lockstep_gate set state = '', version = version + 1",
                     SqlErrors.oneLineMessage(error));
         }
     }

@@ -178,10 +178,8 @@ record PostgresTables(
                 if (table.isRoot() && !(table.hasPrimaryKey() && table.identityIndexHas(columns))) {
                     result.problems.warn(
                             rule,
-                            "requires manual setup for each new partition of " + table.name()
-                                    + ": set the partition's replica identity, which is not inherited, and add the"
-                                    + " partition to the publication. Until both are done, cached values get a short"
-                                    + " TTL instead of invalidation");
+                            "requires manual setup for each new partition of " + table.name() + ": set the partition's replica identity, and add it to the publication. Until then, cached"
+ + " values are not invalidated, and expire after a short TTL instead");
                 }
                 return;
             }

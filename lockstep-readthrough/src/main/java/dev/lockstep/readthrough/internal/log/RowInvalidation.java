@@ -19,8 +19,8 @@ record RowInvalidation(String cache, String ruleTable, RowNamer namer, String wi
                     cache,
                     ClearCause.NO_KEYS,
                     "a row changed in " + ruleTable
-                            + ", and Lockstep cannot convert the value of its key column to a cache key"
-                            + " (for example, non-ASCII text in a case-insensitive collation)");
+                            + ", and Lockstep cannot tell which cache key it belongs to (this happens with non-ASCII text in a"
+ + " case-insensitive column, for example)");
         } else {
             buffer.addTable(cache, ruleTable);
             names.forEach(name -> buffer.addKey(cache, name));

@@ -64,9 +64,8 @@ final class RuleParser {
         if (rule.variables().contains(SqlIdentifier.WILDCARD)
                 && (!rule.isPattern() || key.toString().equals("*"))) {
             throw new IllegalArgumentException("Invalid follow rule " + rule
-                    + ": to use * as part of a key, the rule needs a wildcard in the schema or table name, and at least"
-                    + " one column. For example, in tenant_*.product(*, id), the key is the text that the wildcard"
-                    + " matches, followed by the id column");
+                    + ": * in the column list stands for the text matched by a wildcard in the schema or table name,"
+ + " and needs at least one column beside it, as in tenant_*.product(*, id)");
         }
         return rule;
     }

@@ -38,8 +38,8 @@ final class ReadCostMonitor {
         if (spec.mayBypass()
                 && bypass.recordRead(redisKey.key(), startNanos, nanoClock.getAsLong(), missed, loadNanos)) {
             warnings.warnOnce(
-                    "A key of the cache '{}' is invalidated or missing so often that querying the database is faster."
-                            + " Reads of such keys bypass the cache temporarily. No action is needed",
+                    "Some keys of the cache '{}' miss so often that querying the database directly is faster, so"
+ + " they temporarily bypass the cache. No action is needed",
                     keyspace);
         }
     }
@@ -76,9 +76,8 @@ final class ReadCostMonitor {
     void onWaitTimeout() {
         if (spec.maxWaitNanos() > 0) {
             warnings.warnOnce(
-                    "A read of the cache '{}' timed out after {} ms waiting for another caller to load the value, and"
-                            + " is now loading the value itself. This only costs an extra query. If it happens often,"
-                            + " speed up the query, or raise CacheSpec.waitForOthers (Java API only)",
+                    "A read of the cache '{}' waited {} ms for another caller to load the value, and then ran the"
+ + " query itself. If this happens often, speed up the query or raise CacheSpec.waitForOthers",
                     keyspace,
                     TimeUnit.NANOSECONDS.toMillis(spec.maxWaitNanos()));
         }

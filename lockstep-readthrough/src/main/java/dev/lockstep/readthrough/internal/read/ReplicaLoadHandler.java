@@ -148,10 +148,9 @@ public final class ReplicaLoadHandler {
     public void onUncachedReplicaLoad() {
         replicaLoadCount.increment();
         warnings.warnOnce(
-                "A value for the cache '{}' was read from a database replica or a former primary. It may be stale, so"
-                        + " it was returned but not cached. To cache such values, send their queries to the primary:"
-                        + " check the routing of the cached method, of the calling transaction and of any database"
-                        + " proxy. The meter lockstep.readthrough.replica.answers counts such reads",
+                "A value for the cache '{}' was read from a database replica or a former primary, and was not"
+ + " cached because it may be stale. To cache such values, route their queries to the primary. The"
+ + " metric lockstep.readthrough.replica.answers counts these reads",
                 cacheName);
     }
 }

@@ -160,9 +160,9 @@ public final class Invalidator {
         }
         if (transaction == null && leaseNanos > 0) {
             warnings.warnOnce(
-                    "Each eviction from the cache '{}' outside of a transaction waits {} ms for near caches (possibly"
-                            + " in other applications) to drop the key."
-                            + " If your code evicts in a loop, put the loop into one transaction, or remove those near caches",
+                    "Each eviction from the cache '{}' outside a transaction takes {} ms, because it waits for all"
+ + " near caches to drop the key. To wait only once, run your evictions in one transaction, or"
+ + " disable the near cache in every application that shares this cache",
                     keyspace,
                     TimeUnit.NANOSECONDS.toMillis(leaseNanos));
             suspendNearCachesIfInLoop(leaseIds, leaseNanos);
@@ -204,10 +204,9 @@ public final class Invalidator {
 
     private void warnOfNoWrite() {
         warnings.warnOnce(
-                "An eviction from the cache '{}' ran in a transaction that has not written anything yet. If the rows"
-                        + " were changed in an earlier transaction, readers may have seen stale values; otherwise"
-                        + " this is harmless. Evict (or call changing()) in the same transaction that changes the"
-                        + " rows",
+                "An entry of the cache '{}' was evicted in a transaction that has not written anything yet. This"
+ + " is harmless if the write follows. If the write was committed earlier, readers may have seen a"
+ + " stale value in between: evict in the same transaction as the write",
                 keyspace);
     }
 

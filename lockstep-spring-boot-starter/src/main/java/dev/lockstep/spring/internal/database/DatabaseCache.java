@@ -326,9 +326,9 @@ public final class DatabaseCache implements Cache {
                 && !TransactionSynchronizationManager.isActualTransactionActive()
                 && group.shouldLog("store " + call.method())) {
             log.warn(
-                    "A @CachePut value was not stored in the cache '{}', because the cache matches {} and therefore"
-                            + " stores only the results of database queries. The method ran no query. If this cache"
-                            + " holds other data, make it a plain Redis cache: set {}.database=none",
+                    "A @CachePut value was not stored in the cache '{}', because the method ran no database query,"
+ + " and caches configured by {} store only query results. If this cache holds other data, set"
+ + " {}.database=none",
                     name,
                     group.propertyPrefix(),
                     CacheNames.property("lockstep.cache", name));

@@ -312,9 +312,8 @@ public final class DatabaseCaches
                 .whenComplete((done, failure) -> {
                     if (failure != null) {
                         log.error(
-                                "Cannot clear old entries from the cache '{}' at startup, so they may be stale."
-                                        + " Restart this process to retry. Until the cache is cleared, do not switch"
-                                        + " any instance from database=prepare to database=never-older",
+                                "Cannot clear old entries from the cache '{}' at startup, so they may be stale. Restart this"
+ + " process to retry. Keep database=prepare on all instances until the cache has been cleared",
                                 name,
                                 failure);
                     }

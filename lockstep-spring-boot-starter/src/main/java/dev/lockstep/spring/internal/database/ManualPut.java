@@ -23,10 +23,9 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
         if (!group.fillsOnPut()) {
             if (group.shouldLog("put")) {
                 log.warn(
-                        "Cache.put on the cache '{}' evicts the key instead of storing the value. If your code"
-                                + " calls put to store a value that it loaded after a cache miss, set"
-                                + " {}.fill-on-put=true. If the values do not come from the database, set"
-                                + " {}.database=none",
+                        "Cache.put on the cache '{}' evicts the key instead of storing the value. This keeps the cache"
+ + " consistent with the database. If your code uses put to fill the cache after a miss, set"
+ + " {}.fill-on-put=true. If the values do not come from the database, set {}.database=none",
                         cache.getName(),
                         group.propertyPrefix(),
                         CacheNames.property("lockstep.cache", cache.getName()));
@@ -48,10 +47,9 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
             if (load == null || inTransaction || group.source().holdsConnection() || !load.mayFillOnPut()) {
                 if (group.shouldLog("put")) {
                     log.info(
-                            "Cache.put on the cache '{}' evicted the key instead of storing the value. To store a"
-                                    + " value, call get (a miss), query the database and call put, all on one thread"
-                                    + " and outside of a transaction. To also store values that do not come from a"
-                                    + " database query, set {}.fill-on-put=any-load",
+                            "Cache.put on the cache '{}' evicted the key instead of storing the value. A value is stored"
+ + " only if the same thread has just had a cache miss and queried the database, outside a"
+ + " transaction. To store values from other sources too, set {}.fill-on-put=any-load",
                             cache.getName(),
                             group.propertyPrefix());
                 }

@@ -98,10 +98,10 @@ public final class TemplateDeletions implements KeyCommandListener {
     private static void evict(CacheGroup cache, String prefix, @Nullable List<Object> keys, boolean isLookup) {
         if (isLookup && cache.shouldLog("lookup")) {
             log.warn(
-                    "The application looks up Redis keys with the prefix '{}' directly, but the cache '{}' is stored"
-                            + " under different keys. Lockstep assumes that such a lookup precedes a deletion, so"
-                            + " KEYS and SCAN clear the cache, and EXISTS and EXPIRE evict the entry. This lowers the"
-                            + " hit rate. Use Spring's Cache API instead, or remove the setting {}",
+                    "The application accesses Redis keys with the prefix '{}' directly, but Lockstep stores the"
+ + " cache '{}' under other keys. To stay consistent if the application means to delete them,"
+ + " Lockstep clears the cache on KEYS and SCAN, and evicts the entry on EXISTS and EXPIRE. This"
+ + " lowers the hit rate. Use Spring's Cache API instead, or remove the setting {}",
                     prefix,
                     cache.rootName(),
                     cache.mainSetting());

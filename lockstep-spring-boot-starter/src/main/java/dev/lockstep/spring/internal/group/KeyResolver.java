@@ -116,11 +116,10 @@ public final class KeyResolver {
         String shared = namespaceNameOf(prefix, KeyLayout.SHARED);
         if (group.settings.rollout() && layout == KeyLayout.SHARED && prefix.equals(shared + ":")) {
             log.warn(
-                    "With the prefix '{}', the database cache '{}' has the same Redis keys as a plain Spring cache."
-                            + " During a rolling deployment, instances that still use the plain cache may overwrite"
-                            + " its entries or fail to read them. First deploy this Lockstep version to all instances"
-                            + " with database=prepare or rollout=true, then set {}.key-layout=separate to give the"
-                            + " cache its own keys",
+                    "With the prefix '{}', the database cache '{}' uses the same Redis keys as a plain Spring cache,"
+ + " but a different value format. During a rolling deployment, old instances may overwrite its"
+ + " entries or fail to read them. To avoid this, deploy to all instances with database=prepare or"
+ + " rollout=true first, and then set {}.key-layout=separate",
                     prefix,
                     group.pattern,
                     group.propertyPrefix());

@@ -29,10 +29,10 @@ public final class UnstoredLoads {
 
     /** Why a loaded value was not stored. In the texts, {@code %s} stands for the prefix of the cache's properties. */
     public enum Reason {
-        TRANSACTION("they were read in a transaction that may have seen uncommitted or outdated rows (its own writes,"
-                + " an older snapshot, READ UNCOMMITTED or a rollback). Call the cached method before the transaction"
-                + " begins, or annotate it with @Transactional(propagation = REQUIRES_NEW). REQUIRES_NEW can deadlock"
-                + " unless the pool size is at least the number of concurrent transactions plus 2"),
+        TRANSACTION("they were read in a transaction that may have seen uncommitted or outdated rows (for example,"
+ + " its own writes or an older snapshot). Call the cached method before the transaction begins, or"
+ + " annotate it with @Transactional(propagation = REQUIRES_NEW). The latter needs a connection"
+ + " pool with at least 2 more connections than concurrent transactions, or it can deadlock"),
         OLD_ENTITY(
                 "they may come from a JPA entity that the request or transaction had loaded before. Pass IDs instead"
                         + " of entities,"
@@ -45,10 +45,9 @@ public final class UnstoredLoads {
         REPLICA("they may have been read from a database replica or a former primary. Route the method's queries to"
                 + " the primary"),
         NESTED_CACHE(
-                "they were computed from a value in another cache, which may be stale. If that cache holds database"
-                        + " rows, set lockstep.cache.NAME.database for it too. Otherwise move that cache's @Cacheable"
-                        + " method to a bean that does not depend on the DataSource, so that Lockstep does not treat"
-                        + " its values as database rows");
+                "they were computed from a value in another cache, which may be stale. If the other cache holds"
+ + " database rows, set lockstep.cache.NAME.database for it too. If not, move its @Cacheable method"
+ + " to a bean that does not depend on the DataSource");
 
         private final String text;
 

@@ -161,9 +161,8 @@ public final class NestedCalls {
                     && (queryCount() != queriesBefore || (usedEntity != null && usedEntity.getAsBoolean()))) {
                 known.queries = true;
                 log.info(
-                        "{}.{} queries the database, so its cache is bypassed when it is called from another cached"
-                                + " method. This prevents the calling method from caching a stale value; no action is"
-                                + " needed",
+                        "{}.{} bypasses its cache when called from another cached method, so that the caller does not"
+ + " cache a stale database value. No action is needed",
                         getMethod().getDeclaringClass().getSimpleName(),
                         getMethod().getName());
             }

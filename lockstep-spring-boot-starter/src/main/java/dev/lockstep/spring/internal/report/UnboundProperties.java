@@ -57,9 +57,8 @@ public final class UnboundProperties {
             "(lockstep\\.(?:cache|near-?[cC]ache))\\.([^\\[]*[^\\w.\\[-][^\\[]*)(\\.[\\w-]+(?:\\[\\d+])?)");
 
     private static final String NO_DATABASE_CACHE =
-            "It takes effect only with a database cache (a cache kept in sync with a SQL database), and none is active."
-                    + " Set lockstep.cache.NAME.database, with NAME in brackets if it has a dot, a colon or an"
-                    + " asterisk";
+            "It applies only to caches backed by a SQL database, and none is configured. Set"
+ + " lockstep.cache.NAME.database (put NAME in brackets if it contains a dot, colon or asterisk)";
     private static final String NO_CACHING = "LockstepCacheAutoConfiguration is excluded";
 
     /** Groups that are bound only if their auto-configuration applies, with the reason why it did not. */

@@ -196,9 +196,9 @@ public final class RequestSession {
     private static void warnOfLengthOnce() {
         if (!LENGTH_WARNING_LOGGED.getAndSet(true)) {
             log.warn(
-                    "A read-your-writes session token would exceed {} characters, so the replication offsets of the"
-                            + " largest Redis clusters are left out. The user's reads from those clusters go to the"
-                            + " primaries instead of replicas; make sure that the primaries can handle the load",
+                    "The read-your-writes token would exceed {} characters, so it omits the largest Redis clusters."
+ + " On those clusters, this user's reads go to the primaries instead of the replicas. Make sure"
+ + " that the primaries can handle the load",
                     TokenCodec.MAX_LENGTH);
         }
     }

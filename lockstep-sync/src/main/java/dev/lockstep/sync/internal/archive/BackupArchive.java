@@ -156,8 +156,7 @@ public final class BackupArchive implements AutoCloseable {
         if (days <= DEFAULT_RETENTION.toDays()) {
             return DEFAULT_RETENTION;
         }
-        warnings.accept("The backup directory has no recorded --keep setting, and its restore points span " + days
-                + " days. Using --keep " + (days + 1) + "d to retain them all, until you set another value");
+        warnings.accept("This backup has no saved retention period, and its restore points span " + days + " days. Defaulting to --keep " + (days + 1) + "d so that none are deleted");
         return Duration.ofDays(days + 1);
     }
 

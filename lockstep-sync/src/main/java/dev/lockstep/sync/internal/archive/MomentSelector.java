@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.archive;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.sync.LossCandidate;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
@@ -213,7 +213,7 @@ public final class MomentSelector {
                 .filter(hasFarMoreKeys)
                 .reduce((chosen, later) -> pinned.filter(chosen::equals).orElse(later))
                 .map(segment -> "Possible data loss: the latest restore point has only "
-                        + CountText.of(latest.keyCount(), "key") + ", while the restore point "
+                        + Plural.of(latest.keyCount(), "key") + ", while the restore point "
                         + (segment.file().name().isEmpty()
                                 ? segment.last().time()
                                 : segment.file().name())
@@ -360,8 +360,8 @@ public final class MomentSelector {
         }
         List<String> warnings = new ArrayList<>();
         if (incident.candidate() == LossCandidate.PEAK) {
-            warnings.add("An older Lockstep version chose this restore point for recovery from a key loss. It chose"
-                    + " the one with the most keys, so a later one may have more recent data. The loss was detected at "
+            warnings.add("This restore point was chosen by an older Lockstep version because it has the most keys, so it"
+ + " may not be the last one before the data loss. The loss was detected at "
                     + incident.time()
                     + backup.findLastMoment((moment, runs) -> moment.time().isBefore(incident.time()))
                             .filter(moment ->
@@ -371,17 +371,13 @@ public final class MomentSelector {
                                     + moment.time())
                             .orElse(". The backup has no later restore point before that time"));
         } else if (incident.candidate() != LossCandidate.LAST) {
-            warnings.add("The source lost keys, but the exact start of the loss is unknown. This restore point is"
-                    + " the "
-                    + incident.candidateLabel() + " candidate for the state before the loss, and has "
-                    + RecordedIncident.formatCount(chosen.last().keyCount())
-                    + " keys. If you know when the loss began, pass that time to --until");
+            warnings.add("The source lost keys, but it is unclear when the loss began. This is the " + incident.candidateLabel() + " of the restore points that may precede it, and has " + RecordedIncident.formatCount(chosen.last().keyCount()) + " keys. If you know when the loss began, pass that time to --until");
         }
         for (Timeline.Segment other : timeline.namedSegments()) {
             if (!other.equals(chosen)
                     && (incident.isSameLoss(other.file().incident())
                             || other.file().name().equals(chosen.file().name()))) {
-                warnings.add("Another candidate for the state before the key loss is '" + timeline.uniqueName(other)
+                warnings.add("Another restore point that may precede the loss is '" + timeline.uniqueName(other)
                         + "' at " + other.last().time() + ", with "
                         + RecordedIncident.formatCount(other.last().keyCount()) + " keys");
             }
@@ -401,7 +397,7 @@ public final class MomentSelector {
                 == 1;
         if (occurrence > matches.size() || (occurrence == 0 && !haveSamePositions)) {
             throw new OperatorNeededException(errorPrefix(
-                            "has " + CountText.of(matches.size(), "restore point") + " matching " + requested)
+                            "has " + Plural.of(matches.size(), "restore point") + " matching " + requested)
                     + "Choose one of the following (oldest first): "
                     + IntStream.range(0, matches.size())
                             .mapToObj(i -> "'" + requested + "#" + (i + 1) + "'"
@@ -461,8 +457,7 @@ public final class MomentSelector {
         List<String> warnings = new ArrayList<>(initialWarnings);
         if (!uncoveredSlots.isEmpty()) {
             warnings.add("No shard in this restore point covers slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
-                    + ". If the source had these slots assigned, " + file.path()
-                    + " is damaged and their keys are not restored");
+                    + ". If these slots were assigned on the source, then " + file.path() + " is damaged, and their keys will not be restored");
         }
         boolean isNamed = !file.name().isEmpty();
         // The second argument says whether the moment is exact. The empty list means that no salvage has left anything

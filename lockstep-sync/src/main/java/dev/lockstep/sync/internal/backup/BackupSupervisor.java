@@ -86,8 +86,8 @@ public final class BackupSupervisor {
                 .latestTime()
                 .filter(time -> time.isAfter(startedAt.plusSeconds(1)))
                 .ifPresent(time -> options.listener.warning("The backup has restore points up to " + time
-                        + ", which is in the future. Check the system clock. By default, a restore uses the restore"
-                        + " point that was recorded last, regardless of its timestamp"));
+                        + ", which is in the future. Check the system clock. Restores still default to the most recently"
+ + " recorded restore point"));
         Thread momentThread = new Thread(this::runMomentLoop, "lockstep-moments");
         Thread maintenanceThread = new Thread(this::runMaintenanceLoop, "lockstep-tidy");
         try (StalenessMonitor staleness = source.newStalenessMonitor(archive.folder())) {

@@ -56,9 +56,8 @@ final class FolderMaintenance {
                     .accept("The clock of this machine is "
                             + skew.abs().plusSeconds(30).toMinutes() + " minutes "
                             + (skew.isNegative() ? "behind" : "ahead of")
-                            + " the source's. Restore points are timestamped with this machine's clock, so their"
-                            + " times may be wrong. Their age for --keep is measured by the earlier of the two"
-                            + " clocks. Synchronize the clocks with NTP");
+                            + " the source's. The timestamps of restore points may be wrong, but none will be deleted early."
+ + " Synchronize the clocks with NTP");
         }
     }
 

@@ -396,9 +396,7 @@ final class IncidentTracker {
     /** Empty unless a larger loss is pinned in place of this one. */
     private static String expiryNote(BackupFolder backup, String name) throws IOException {
         return Retention.pinnedInsteadOf(reopen(backup), name)
-                .map(other -> ". This restore point will be deleted after the --keep period, because the backup"
-                        + " already keeps the restore point '" + other + "' indefinitely, for a larger loss."
-                        + " To keep the new one instead, run lockstep backup --release "
+                .map(other -> ". This restore point expires after the --keep period: only one can be pinned, and '" + other + "' is already pinned for a larger loss. To pin the new one instead, run lockstep backup --release "
                         + other)
                 .orElse("");
     }

@@ -97,7 +97,7 @@ final class MomentSource implements AutoCloseable {
             }
         }
         throw new RetryLaterException("the primaries took " + lastLatency.toMillis()
-                + " ms to respond, too slow to record all shards within one brief write pause");
+                + " ms to respond, which is too slow for a consistent restore point across shards");
     }
 
     /** How far this machine's clock was ahead of a primary's clock at the moment just captured; zero if no primary reports its time. */

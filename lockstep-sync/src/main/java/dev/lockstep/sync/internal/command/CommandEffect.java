@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.command;
+import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.topology.SlotRange;
 import java.util.HashSet;
 import java.util.List;
@@ -113,7 +113,7 @@ public sealed interface CommandEffect {
             int minArgs = args.argEquals(0, "SMOVE") ? 4 : args.argEquals(0, "LMOVE") ? 5 : 3;
             if (args.argCount() < minArgs) {
                 throw new IndexOutOfBoundsException(
-                        "Expected " + CountText.of(minArgs, "argument") + ", including the command name");
+                        "Expected " + Plural.of(minArgs, "argument") + ", including the command name");
             }
         }
 

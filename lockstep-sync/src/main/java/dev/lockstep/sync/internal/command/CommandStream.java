@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.command;
+import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.StreamStopsException;
-import dev.lockstep.sync.internal.key.CountText;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -191,10 +191,9 @@ public final class CommandStream {
         if (first == '-' && !allowsAnnotations) {
             throw new StreamStopsException(
                     "The replication stream contains an error reply at offset " + (bufferOffset + readIndex)
-                            + "; expected a command. Some managed services reject third-party replicas with such an"
-                            + " error. Start a new full copy. If the error recurs, copy without PSYNC: delete"
-                            + " the keys lockstep:ck:* on the target, where sync stores its progress, and restart"
-                            + " with --way key-by-key",
+                            + "; expected a command. Some managed services reject external replicas this way. Start a new full"
+ + " copy. If the error recurs, delete sync's progress keys (lockstep:ck:*) from the target, and"
+ + " restart with --way key-by-key",
                     bufferOffset + readIndex,
                     "an error reply; expected a command");
         }
@@ -223,7 +222,7 @@ public final class CommandStream {
         int end = readIndex + bulkLength;
         if (buffer[end] != '\r' || buffer[end + 1] != '\n') {
             throw malformed(
-                    end, "an argument longer than its declared length of " + CountText.of(bulkLength, "byte"), "CRLF");
+                    end, "an argument longer than its declared length of " + Plural.of(bulkLength, "byte"), "CRLF");
         }
         if (boundCount + 2 > argBounds.length) {
             argBounds = Arrays.copyOf(argBounds, 2 * argBounds.length);

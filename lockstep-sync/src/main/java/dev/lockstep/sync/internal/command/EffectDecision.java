@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.command;
+import dev.lockstep.topology.internal.Plural;
 
-import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.topology.SlotRange;
 import java.util.ArrayList;
 import java.util.List;
@@ -130,7 +130,7 @@ public final class EffectDecision {
         int destinationDatabase = destinationDatabaseOf(command, canonical);
         if (destinationDatabase >= target.databaseCount()) {
             return new CommandEffect.Refused(command.commandName() + " writes to database " + destinationDatabase
-                    + ", but the target has only " + CountText.of(target.databaseCount(), "database")
+                    + ", but the target has only " + Plural.of(target.databaseCount(), "database")
                     + ". Start a new full copy to a target that has this database");
         }
         return new CommandEffect.SingleSlot(new SlotCommand(command, canonical, slot));
@@ -155,8 +155,8 @@ public final class EffectDecision {
         return destinationDatabaseOf(command, canonical) < 0
                 ? new CommandEffect.Unknown(canonical, reason)
                 : new CommandEffect.Refused(reason
-                        + " to another database. Copy without PSYNC instead: delete the keys lockstep:ck:* on the"
-                        + " target, where sync stores its progress, and restart with --way key-by-key");
+                        + " to another database. To copy without PSYNC, delete sync's progress keys (lockstep:ck:*) from"
+ + " the target, and restart with --way key-by-key");
     }
 
     private static ReplicatedCommand requireKnown(RespCommand canonical) {
@@ -273,6 +273,6 @@ public final class EffectDecision {
         String name = args.name();
         return name.length() <= MAX_NAME_LENGTH && name.matches("[\\w.|-]+")
                 ? name
-                : "<invalid name, " + CountText.of(args.view(0).remaining(), "byte") + ">";
+                : "<invalid name, " + Plural.of(args.view(0).remaining(), "byte") + ">";
     }
 }

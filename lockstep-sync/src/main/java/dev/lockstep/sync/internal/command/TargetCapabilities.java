@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.command;
+import dev.lockstep.topology.internal.Plural;
 
-import dev.lockstep.sync.internal.key.CountText;
 import java.util.Set;
 
 /**
@@ -30,7 +30,7 @@ public record TargetCapabilities(boolean sharded, int databaseCount, Set<Replica
         return sharded && databaseCount == 1
                 ? "the target cluster has database 0 only; copy to a non-cluster target, or set"
                         + " cluster-databases (Valkey 9)"
-                : "the target has only " + CountText.of(databaseCount, "database") + ". Increase "
+                : "the target has only " + Plural.of(databaseCount, "database") + ". Increase "
                         + (sharded ? "cluster-databases" : "databases") + " in its configuration";
     }
 }

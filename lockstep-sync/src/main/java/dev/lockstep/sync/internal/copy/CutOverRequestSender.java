@@ -331,10 +331,9 @@ public final class CutOverRequestSender implements AutoCloseable {
         }
         CutOver reported = result.cutOver();
         if (age.compareTo(reported.held()) >= 0) {
-            return status.withFailure("The cut-over completed " + age.toSeconds()
-                    + " s ago, but the write pause on the source has ended since, so the source may have accepted"
-                    + " new writes. Run lockstep verify, and switch the application only if source and target are"
-                    + " equal. If they are not, restart sync, which prints the next steps");
+            return status.withFailure("The cut-over completed " + age.toSeconds() + " s ago, but its write pause has since expired, so the source may have accepted new writes."
+ + " Switch the application only if lockstep verify finds no differences. Otherwise, restart sync"
+ + " and follow its instructions");
         }
         CutOver adjusted = new CutOver(
                 reported.done(), reported.paused().plus(age), reported.held().minus(age));
@@ -347,10 +346,9 @@ public final class CutOverRequestSender implements AutoCloseable {
                 : "Sync " + request.recipient()
                         + " did not accept the cut-over request within "
                         + ACCEPT_TIMEOUT.toSeconds()
-                        + " s. Nothing has changed. If that process is starting or has just crashed, try again once"
-                        + " it is running. Otherwise, check that it runs the same Lockstep version, with neither"
-                        + " --cut-over nor --until-caught-up. An application that embeds sync must call"
-                        + " Sync.acceptOrders";
+                        + " s. Nothing has changed. Check that sync is running, is the same Lockstep version, and was"
+ + " started without --cut-over or --until-caught-up. If sync is embedded in an application, call"
+ + " Sync.acceptOrders there";
     }
 
     private String missingStatusMessage() throws RetryLaterException, InterruptedException {
@@ -360,8 +358,7 @@ public final class CutOverRequestSender implements AutoCloseable {
                 + " target. Do not switch the application. "
                 + (isMarked
                         ? "Sync had already compared source and target and stopped copying, but the source may have"
-                                + " accepted"
-                                + " writes since. Restart sync, which prints the next steps"
+ + " accepted writes since. Restart sync and follow its instructions"
                         : "The source accepts writes again. Retry the cut-over when sync is running");
     }
 

@@ -409,8 +409,8 @@ public final class RunningCopy implements AutoCloseable {
             }
         } catch (RetryLaterException | OperatorNeededException e) {
             LOG.warn(
-                    "Cannot record on the target that sync has finished, so a backup of the target will warn that the"
-                            + " sync has stopped: {}",
+                    "Cannot mark the sync as finished on the target: {}. If you back up the target, that backup will"
+ + " be reported as stale",
                     e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

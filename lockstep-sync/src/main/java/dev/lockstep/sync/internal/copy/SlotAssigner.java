@@ -82,8 +82,8 @@ final class SlotAssigner {
         if (SlotPartitioner.coverWholeShards(records, shards) && areSlotsStable(shards)) {
             return records;
         }
-        LOG.warn("Starting a new full copy of all source shards. The saved checkpoints cannot be reused, because the"
-                + " number of sync processes (--member) has changed and slots have migrated on the source");
+        LOG.warn("Starting a new full copy of all source shards. Sync cannot resume, because both the number of"
+ + " sync processes (--member) and the source's slot layout have changed");
         store.deleteAllShardRecords();
         return List.of();
     }

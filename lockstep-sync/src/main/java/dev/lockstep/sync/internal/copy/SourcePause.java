@@ -443,8 +443,8 @@ final class SourcePause implements AutoCloseable {
             progress.accept("Not sending CLIENT UNPAUSE to "
                     + String.join(
                             ", ", stillPaused.stream().map(Object::toString).toList())
-                    + ". Either the server is not responding, or the command could end another client's pause too."
-                    + " The write pause set by sync expires on its own within " + longestPauseMillis / 1_000
+                    + ". The server is unresponsive, or another client may have paused it too. Sync's write pause"
+ + " expires automatically within " + longestPauseMillis / 1_000
                     + " s.");
         }
         return interrupted;

@@ -88,8 +88,7 @@ final class TargetHandOver implements AutoCloseable {
             withRetries(1, primaries -> ReplicaWait.create(primaries, context).await());
         } catch (RetryLaterException e) {
             throw new SyncException(
-                    "The target has all data, but could still lose some of it in a failover: " + e.getMessage()
-                            + ". The cut-over was aborted. The source accepts writes again; try again",
+                    "The cut-over was aborted, because the target could still lose the latest writes in a failover: " + e.getMessage() + ". The source accepts writes again; retry the cut-over",
                     e);
         }
     }

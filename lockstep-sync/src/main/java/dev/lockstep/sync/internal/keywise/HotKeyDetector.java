@@ -51,9 +51,8 @@ final class HotKeyDetector {
         }
         return String.format(
                 Locale.ROOT,
-                "The %s is %s: each read blocks the source for %,.1f ms. Sync throttles such reads to 5%% of the"
-                        + " source's time, so this key and other large keys on the same primary lag by about"
-                        + " %,.1f s. %s",
+                "The %s is %s: each read blocks the source for %,.1f ms. Sync limits these reads to protect the"
+ + " source, so large keys on this primary lag by about %,.1f s. %s",
                 key,
                 isCause ? "large and changes often" : "one of many large keys that change often",
                 workNanos / 1e6,

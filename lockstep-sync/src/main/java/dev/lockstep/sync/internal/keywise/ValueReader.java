@@ -257,9 +257,8 @@ final class ValueReader {
         if (summary != null && isRefusal(failure) && firstFailure(replies.subList(0, replies.size() - 2)) == null) {
             if (refusedOptionalCommands.add(summary.name())) {
                 LOG.warn(
-                        "The source rejected {}: {}. Sync continues, but may have to re-read all streams or"
-                                + " HyperLogLogs whenever a client runs a consumer group command or PFCOUNT. To avoid"
-                                + " the extra load, grant the source user +xinfo +getrange",
+                        "The source rejected {}: {}. Sync continues, but puts extra load on the source, because it may"
+ + " have to re-read all streams and HyperLogLogs. To avoid this, grant the source user +xinfo +getrange",
                         summary.name(),
                         failure.text());
             }

@@ -1,4 +1,5 @@
 package dev.lockstep.sync.internal.load;
+import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
@@ -6,7 +7,6 @@ import dev.lockstep.sync.KeptKey;
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.sink.TargetKeyScan;
@@ -92,7 +92,7 @@ final class KeptKeyReporter implements TargetKeyScan.PageHandler {
         StringBuilder text = new StringBuilder(String.format(
                 Locale.ROOT,
                 "%s in the files %s loaded, because --existing keep preserves keys that are already on the target:",
-                CountText.of(total, "key"),
+                Plural.of(total, "key"),
                 loaded ? (total == 1 ? "was not" : "were not") : "would not be"));
         byType.forEach((type, group) -> {
             text.append("\n  ").append(type).append(": ").append(String.join(", ", group.names));

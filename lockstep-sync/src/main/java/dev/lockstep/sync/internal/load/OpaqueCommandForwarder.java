@@ -1,4 +1,5 @@
 package dev.lockstep.sync.internal.load;
+import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
@@ -9,7 +10,6 @@ import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.command.SearchCommands;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.sink.CopyContext;
@@ -131,9 +131,8 @@ final class OpaqueCommandForwarder {
 
     private static OperatorNeededException stagingUnsupported(RespCommand args) {
         return new OperatorNeededException(args.name()
-                + " needs the original key names, but this load writes keys under temporary names and renames them"
-                + " at the end. Load the files into a spare server, and then load that server's RDB snapshot into"
-                + " the target");
+                + " cannot be replayed, because keys have temporary names during this load. Load the files into a"
+ + " spare server, and then load that server's RDB snapshot into the target");
     }
 
     private List<byte[]> requireKeys(RespCommand args) throws RetryLaterException, InterruptedException {
@@ -169,7 +168,7 @@ final class OpaqueCommandForwarder {
         }
         if (selection.databaseAtTarget(database) >= context.databaseCount()) {
             throw new OperatorNeededException(args.name() + " writes to database " + database
-                    + ", but the target has only " + CountText.of(context.databaseCount(), "database")
+                    + ", but the target has only " + Plural.of(context.databaseCount(), "database")
                     + ". Choose another target, or use --map-database");
         }
         Set<Integer> slots = keys.stream().map(KeySlot::of).collect(Collectors.toSet());

@@ -140,9 +140,9 @@ final class TargetLoader {
         }
         if (!result.isComplete()) {
             context.warnings()
-                    .accept("The Java heap is too small to track all keys in the files, so the load needs more time"
-                            + " and memory. A dry run may not list every key that --existing keep would skip. Increase"
-                            + " the heap, for example with JDK_JAVA_OPTIONS=-Xmx8g");
+                    .accept("The Java heap is too small to track all keys in the files. The load will be slower and use more"
+ + " memory on the target, and a dry run may not list all skipped keys. Increase the heap, for"
+ + " example with JDK_JAVA_OPTIONS=-Xmx8g");
         }
         flushDetector.recordBaseline(primaries);
         result.readTarget(primaries, keptKeys, progress);

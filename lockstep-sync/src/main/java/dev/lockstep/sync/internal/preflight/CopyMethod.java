@@ -38,8 +38,8 @@ public record CopyMethod(Kind kind, String refusal) {
     private static final String REFUSED_IN_EARLIER_RUN = "as detected in an earlier run of this sync";
 
     private static final String KEYWISE_GUARANTEE =
-            "The target matches the source once writes stop. Until then, keys arrive in any"
-                    + " order, and transactions are not applied atomically";
+            "In this mode, write order and transaction atomicity are not preserved, so the target is"
+ + " consistent only after writes stop";
 
     /**
      * Chooses the method.
@@ -94,16 +94,13 @@ public record CopyMethod(Kind kind, String refusal) {
                 new Finding(
                         Weight.FAILS,
                         "This sync was started with PSYNC and cannot be resumed key by key",
-                        "Omit --way to resume with PSYNC. To start over key by key, delete the saved sync progress,"
-                                + " which is in the target's keys that begin with '" + metadataKeys.prefix() + "'");
+                        "Omit --way to resume with PSYNC. To start over key by key, delete sync's progress keys (prefix '" + metadataKeys.prefix() + "') from the target");
             case PSYNC_REVOKED ->
                 new Finding(
                         Weight.FAILS,
                         "This sync was started with PSYNC, which the source now rejects (" + refusal + ")",
-                        "Allow PSYNC again to resume. To start over key by key, delete the saved sync progress,"
-                                + " which is in the target's keys that begin with '" + metadataKeys.prefix()
-                                + "'. A key-by-key copy does not preserve the order of writes or the atomicity of"
-                                + " transactions");
+                        "Allow PSYNC again to resume. To start over key by key, delete sync's progress keys (prefix '" + metadataKeys.prefix() + "') from the target. A key-by-key copy does not preserve the order of writes or the atomicity of"
+ + " transactions");
             case WRONG_PSYNC_NAME ->
                 new Finding(
                         Weight.FAILS,

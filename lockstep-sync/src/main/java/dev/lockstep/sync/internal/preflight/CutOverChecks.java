@@ -34,9 +34,8 @@ public final class CutOverChecks {
     private static final Pattern BAD_TIMEOUT = Pattern.compile("(?i)timeout is not an integer");
 
     private static final String NO_PAUSE_ADVICE =
-            "start sync without --cut-over, and then run lockstep cut-over --to TARGET, which tells you when to stop"
-                    + " writes. Alternatively, stop all writes to the source first, and then run sync with"
-                    + " --cut-over --writes-stopped";
+            "stop the writers yourself and add --writes-stopped. For a shorter downtime, run sync without"
+ + " --cut-over and use lockstep cut-over, which tells you when to stop them";
 
     private final ServerAccess source;
     private final ServerAccess target;

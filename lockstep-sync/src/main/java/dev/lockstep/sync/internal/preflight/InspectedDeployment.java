@@ -167,12 +167,9 @@ public record InspectedDeployment(
                 .findFirst()
                 .ifPresent(copy -> findings.add(new Finding(
                         Weight.FAILS,
-                        "The source is itself a copy of the target, so every write would be replicated in an"
-                                + " endless loop. First end the earlier, opposite sync with lockstep cut-over (add"
-                                + " --source-lost if that sync's source is gone). If that sync has already ended,"
-                                + " delete its leftover metadata, which is in the source's keys that begin with "
-                                + copy.getKey().prefix()
-                                + ". To sync in both directions, select disjoint sets of keys",
+                        "The source is itself a copy of the target, so every write would be replicated in an endless"
+ + " loop. End the sync in the opposite direction first, with lockstep cut-over (add --source-lost"
+ + " if its source is gone). If it has already ended, delete its leftover keys (prefix " + copy.getKey().prefix() + ") from the source. Two-way sync works only with disjoint sets of keys",
                         "")));
         findings.addAll(target.checkSharedTarget(selection));
         return findings;

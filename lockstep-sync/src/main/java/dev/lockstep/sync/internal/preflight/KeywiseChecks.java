@@ -65,8 +65,8 @@ final class KeywiseChecks {
                     Weight.WARNING,
                     "Source server " + server.address() + " evicts keys (maxmemory-policy "
                             + server.text("maxmemory_policy")
-                            + "). Before Redis 8.4 and Valkey 9, each read by sync counts as an access, which"
-                            + " can change which keys are evicted",
+                            + "). Before Redis 8.4 and Valkey 9, sync's reads update the LRU and LFU statistics, so the server"
+ + " may evict different keys than usual",
                     "Give the server enough memory to avoid evictions during the copy"));
         }
         return findings;

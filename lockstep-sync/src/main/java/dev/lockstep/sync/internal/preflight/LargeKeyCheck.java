@@ -1,4 +1,5 @@
 package dev.lockstep.sync.internal.preflight;
+import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
@@ -8,7 +9,6 @@ import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ScanPage;
@@ -61,7 +61,7 @@ final class LargeKeyCheck {
         }
         if (search.isIncomplete) {
             search.findings.add(Finding.unchecked(
-                    "Checked only a sample (" + CountText.of(search.scannedKeys, "key") + ") for " + subject,
+                    "Checked only a sample (" + Plural.of(search.scannedKeys, "key") + ") for " + subject,
                     "Run redis-cli --memkeys to check all keys"));
         }
         return search.findings;

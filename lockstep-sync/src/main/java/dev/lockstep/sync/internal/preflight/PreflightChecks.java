@@ -1,4 +1,5 @@
 package dev.lockstep.sync.internal.preflight;
+import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.source.SourceChecks.mib;
 
@@ -6,7 +7,6 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.KeySelection;
-import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RestoreEncoding;
 import dev.lockstep.sync.internal.server.ServerFacts;
@@ -142,7 +142,7 @@ final class PreflightChecks {
                         .distinct()
                         .sorted()
                         .collect(Collectors.joining(" and "))
-                + ", " + CountText.of(countKeys(servers, copied), "key") + ", "
+                + ", " + Plural.of(countKeys(servers, copied), "key") + ", "
                 + mib(servers.stream()
                         .mapToLong(server -> server.number("used_memory"))
                         .sum())
@@ -339,7 +339,7 @@ final class PreflightChecks {
                 + sourceDatabases.stream().map(String::valueOf).collect(Collectors.joining(", ")) + ", but "
                 + (facts.isTargetSharded() && targetDatabaseCount == 1
                         ? "the target cluster has database 0 only"
-                        : "the target has only " + CountText.of(targetDatabaseCount, "database"));
+                        : "the target has only " + Plural.of(targetDatabaseCount, "database"));
         String advice = facts.isTargetSharded() && targetDatabaseCount == 1
                 ? "Select database 0 (--databases 0), map the other databases to 0 (--map-database),"
                         + " set cluster-databases on the target (Valkey 9), or copy to a non-cluster target"
@@ -420,12 +420,12 @@ final class PreflightChecks {
             switch (existing) {
                 case REPLACE ->
                     warn(
-                            "The target has " + CountText.of(targetKeys, "key") + ": "
+                            "The target has " + Plural.of(targetKeys, "key") + ": "
                                     + (isPartialCopy ? "selected " : "")
                                     + "keys that do not exist in the source will be removed",
                             "If you need these keys, choose another target");
                 case FAIL -> {
-                    String message = "The target has " + CountText.of(targetKeys, "key")
+                    String message = "The target has " + Plural.of(targetKeys, "key")
                             + (isPartialCopy
                                     ? ", and --existing fail does not allow overwriting keys"
                                     : ", but --existing fail requires it to have none");
@@ -442,7 +442,7 @@ final class PreflightChecks {
                 }
                 case WIPE ->
                     warn(
-                            "The target has " + CountText.of(targetKeys, "key") + ", and "
+                            "The target has " + Plural.of(targetKeys, "key") + ", and "
                                     + (selection.metadataKeys().isNamed()
                                             ? "the selected keys will be removed"
                                             : selection.isAll()
@@ -462,7 +462,7 @@ final class PreflightChecks {
                 fail(
                         "Target server " + server.address() + " rejects writes: min-replicas-to-write is " + minReplicas
                                 + ", but it has "
-                                + CountText.of(server.number("connected_slaves"), "connected replica"),
+                                + Plural.of(server.number("connected_slaves"), "connected replica"),
                         "Connect the missing replicas, or lower min-replicas-to-write");
             }
             if ("err".equals(server.text("rdb_last_bgsave_status"))

@@ -33,8 +33,7 @@ public final class SelectionCheck {
                         + (recorded == null ? KeySelection.ALL : recorded)
                         + ", but a copy of " + requested
                         + " was requested. When resuming, the only change allowed is adding --exclude patterns",
-                "Restart with the same databases and patterns. To start a new full copy instead, delete the saved"
-                        + " sync progress, which is in the target's keys that begin with '"
-                        + requested.metadataKeys().prefix() + "'");
+                "Restart with the same databases and patterns. To start a new full copy instead, delete sync's"
+ + " progress keys (prefix '" + requested.metadataKeys().prefix() + "') from the target");
     }
 }

@@ -1,4 +1,5 @@
 package dev.lockstep.sync.internal.preflight;
+import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
@@ -8,7 +9,6 @@ import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.rdb.ConvertedValue;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
@@ -260,7 +260,7 @@ final class ValueCompatibilityCheck {
         if (refusedCount > MAX_REPORTED_KEYS) {
             findings.add(new Finding(
                     Weight.FAILS,
-                    CountText.of(refusedCount - MAX_REPORTED_KEYS, "more key") + " cannot be copied",
+                    Plural.of(refusedCount - MAX_REPORTED_KEYS, "more key") + " cannot be copied",
                     ""));
         }
         firstKeyByWarning.forEach((warning, key) ->
@@ -284,7 +284,7 @@ final class ValueCompatibilityCheck {
             boolean isCertain = selection.filter().isAll() && !allowedLosses.contains(Loss.MEMBER_EXPIRY);
             findings.add(new Finding(
                     isCertain ? Weight.FAILS : Weight.WARNING,
-                    "The source reports " + CountText.of(keysWithExpiringFields, "hash key")
+                    "The source reports " + Plural.of(keysWithExpiringFields, "hash key")
                             + " with field TTLs, which the target does not support",
                     "Accept the loss with --lose field-expiry, or leave the keys out with --exclude"));
         }

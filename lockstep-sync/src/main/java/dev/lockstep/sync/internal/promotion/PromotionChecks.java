@@ -54,10 +54,9 @@ final class PromotionChecks {
     static List<String> refuseSilentProcesses(CopyProcesses processes) {
         return processes.silentProcesses().stream()
                 .map(process -> "The " + process
-                        + " is syncing to the target, but does not report whether it can reach the source."
-                        + " The source may still be accepting writes. The process may be an older version,"
-                        + " have control requests disabled, or be busy with another cut-over. Stop that"
-                        + " process, or add --ignore-live-source to skip this check")
+                        + " is still syncing to the target and has not confirmed that the source is down, so the source"
+ + " may still be accepting writes. The process may be too old, busy or not configured to respond."
+ + " Stop that process, or add --ignore-live-source to skip this check")
                 .toList();
     }
 
@@ -90,9 +89,9 @@ final class PromotionChecks {
         }
         if (!selection.toString().equals(KeySelection.ALL.toString())) {
             warnings.add("The target was synced with key filters or mappings (" + selection
-                    + "). Use the same options with 'lockstep verify'. If you later sync back to the original"
-                    + " source, select only the copied keys and reverse each mapping (a=b becomes b=a). Otherwise"
-                    + " that sync deletes all other keys on the original source");
+                    + "). Use the same options with 'lockstep verify'. Warning: syncing back to the original source"
+ + " would delete its other keys, unless you select only the copied keys and reverse each mapping"
+ + " (a=b becomes b=a)");
         }
         target.shardsWithSlots().stream()
                 .flatMap(shard -> shard.replicas().stream())

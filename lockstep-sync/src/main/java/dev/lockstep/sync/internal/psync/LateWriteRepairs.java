@@ -61,9 +61,8 @@ final class LateWriteRepairs {
 
     static void warnOfSkippedPrecaution(CopyContext context, String reason) {
         context.warnings()
-                .accept("The target may differ from the source if commands such as LMOVE, SUNIONSTORE or HINCRBY used"
-                        + " keys with a TTL. Sync normally copies the affected keys again, but skipped"
-                        + " some because " + reason + ". To check for differences, run lockstep verify");
+                .accept("The target may differ from the source: some keys may have expired there before a replicated"
+ + " command such as LMOVE or HINCRBY used them. Sync could not repair all of them, because " + reason + ". To check for differences, run lockstep verify");
     }
 
     private boolean canRead(DatabaseKey key) throws InterruptedException {

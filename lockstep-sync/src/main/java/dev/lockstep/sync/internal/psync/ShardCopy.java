@@ -308,8 +308,7 @@ final class ShardCopy extends CopyThread {
         // While another copy fills the source, each of its large values may cause a full copy here.
         if (!suspectKeys.hasUpstreamValue() && ++consecutiveDivergences > MAX_DIVERGENCES) {
             throw new OperatorNeededException(
-                    "Source shard " + shardNumber + " was copied from scratch " + MAX_DIVERGENCES
-                            + " times, and the target has diverged again: " + reason
+                    "Source shard " + shardNumber + " has diverged from the target again after " + MAX_DIVERGENCES + " full copies: " + reason
                             + ". Check whether another client writes to the target");
         }
         LOG.warn("Starting a new full copy of source shard {}: {}", shardNumber, reason);

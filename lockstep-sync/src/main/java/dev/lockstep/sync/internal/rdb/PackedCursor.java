@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
+import dev.lockstep.topology.internal.Plural;
 
-import dev.lockstep.sync.internal.key.CountText;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
@@ -88,7 +88,7 @@ abstract class PackedCursor {
     }
 
     final RdbDamageException corruption() {
-        return new RdbDamageException(description + " of " + CountText.of(data.length, "byte") + " is malformed");
+        return new RdbDamageException(description + " of " + Plural.of(data.length, "byte") + " is malformed");
     }
 
     /**

@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.rdb;
+import dev.lockstep.topology.internal.Plural;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.key.CountText;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.topology.internal.ServerVersion;
 import org.jspecify.annotations.Nullable;
@@ -61,7 +61,7 @@ public record RdbFormat(int version) {
     public static RdbFormat ofPayload(byte[] payload) {
         int footerOffset = payload.length - RestorePayload.FOOTER_BYTES;
         if (footerOffset < 0) {
-            throw new OperatorNeededException("A DUMP payload of " + CountText.of(payload.length, "byte")
+            throw new OperatorNeededException("A DUMP payload of " + Plural.of(payload.length, "byte")
                     + " is too short to contain the " + RestorePayload.FOOTER_BYTES
                     + "-byte version and checksum footer");
         }

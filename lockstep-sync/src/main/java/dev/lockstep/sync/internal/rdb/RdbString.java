@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
+import dev.lockstep.topology.internal.Plural;
 
-import dev.lockstep.sync.internal.key.CountText;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -130,7 +130,7 @@ public final class RdbString {
         }
         length = 0;
         throw new RdbDamageException("a compressed string does not decompress to its declared length of "
-                + CountText.of(plainLength, "byte"));
+                + Plural.of(plainLength, "byte"));
     }
 
     private void reserve(int bytes) {

@@ -99,9 +99,7 @@ public final class CopyRegistry {
                 if (example != null) {
                     return "The sync '" + metadataKeys.name() + "' could write the same keys as the sync '" + name
                             + "', which copies " + other + ". For example, " + example
-                            + ". Prefix this sync's keys with --map-prefix '=" + metadataKeys.name()
-                            + ":', use separate databases with --databases and --map-database, or select different keys"
-                            + " with --include and --exclude. If '" + name
+                            + ". Keep their keys apart with a prefix (--map-prefix '=" + metadataKeys.name() + ":'), separate databases (--map-database) or filters (--include, --exclude). If '" + name
                             + "' is no longer used, " + removalAdvice(Set.of(name));
                 }
             }

@@ -243,8 +243,7 @@ public final class TargetLease {
             stopIfRejected(
                     node,
                     "This process no longer copies to the target: " + (holder == null ? "a newer process" : holder)
-                            + " took over, because this process was stalled or disconnected until its write lock on"
-                            + " the target expired");
+                            + " took over while this process was stalled or disconnected");
         }
         node.call("PEXPIRE", leaseKey, LEASE_MILLIS);
         stopIfRejected(node, membership.recheck(node));

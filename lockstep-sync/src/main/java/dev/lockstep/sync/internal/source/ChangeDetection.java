@@ -116,9 +116,8 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
                 "Changed keys are detected with keyspace events (" + fallbackReason + ")"
                         + (certain
                                 ? ""
-                                : ". Cannot check whether the source's notify-keyspace-events includes E and A. Until"
-                                        + " Lockstep has confirmed that every change produces an event, it also rescans all keys"
-                                        + " continuously");
+                                : ". Cannot check whether the source's notify-keyspace-events includes E and A. As a precaution,"
+ + " sync also rescans all keys continuously until the events prove complete");
             case NONE ->
                 "Changed keys cannot be detected (" + fallbackReason
                         + "), so all keys are rescanned continuously, and the target lags by one full scan";

@@ -104,7 +104,7 @@ public record PsyncSupport(Verdict verdict, String reason) {
         private PsyncSupport attempt() throws RetryLaterException, InterruptedException {
             PsyncSupport support = probeCommands();
             return hidesReplicationId()
-                    ? new PsyncSupport(Verdict.REFUSED, node + " reports no replication ID in INFO")
+                    ? new PsyncSupport(Verdict.REFUSED, node + " reports no replication ID in INFO, so it does not support replicas")
                     : support;
         }
 

@@ -54,12 +54,10 @@ enum ReplicaFitness {
             }
         }
         if (DatabaseMixing.isPossible(primary)) {
-            return "it may hold keys in the wrong database (a Valkey bug can cause this when a primary that uses"
-                    + " several databases imports slots)";
+            return "a Valkey bug in slot migration may have put some of its keys in the wrong database";
         }
         if (info.number("evicted_keys", 0) > 0) {
-            return "it has evicted keys (if all evictions happened before it became a replica, reset the evicted_keys"
-                    + " counter with CONFIG RESETSTAT)";
+            return "it has evicted keys (if that was before it became a replica, run CONFIG RESETSTAT on it)";
         }
         return "0".equals(info.field("slave_read_only")) ? "it accepts writes (replica-read-only no)" : null;
     }

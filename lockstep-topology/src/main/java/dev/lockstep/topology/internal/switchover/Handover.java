@@ -256,8 +256,7 @@ final class Handover {
     private SwitchoverException abortKeepingWritesPaused(String reason) {
         undo.discardLast();
         return SwitchoverErrors.leftChanged(
-                "The switchover did not complete: " + reason + ". Writes remain paused on " + oldPrimary + " for up to "
-                        + WRITE_PAUSE.toSeconds() + " s, during which the sentinels will demote it to a replica");
+                "The switchover did not complete: " + reason + ". The sentinels will finish the failover. To prevent data loss, writes on the old primary " + oldPrimary + " stay paused for up to " + WRITE_PAUSE.toSeconds() + " s");
     }
 
     private void cancelFailover() {
@@ -332,10 +331,8 @@ final class Handover {
             RewriteRisk.assess(oldPrimary)
                     .ifPresentOrElse(
                             risk -> context.warn("Skipped CONFIG REWRITE on the old primary " + group.primary()
-                                    + ". After a rewrite, " + risk
-                                    + ". Set replicaof in its configuration file to the new primary. Otherwise the"
-                                    + " server will restart as a primary, until the sentinels demote it and"
-                                    + " rewrite the file"),
+                                    + ". After a rewrite, " + risk + ". Add a replicaof line for the new primary to its configuration file. Without that line, the"
+ + " server comes back from a restart as a primary"),
                             () -> oldPrimary.execute("CONFIG", "REWRITE"));
         } catch (RedisException e) {
             LOG.info(

@@ -293,8 +293,8 @@ final class SentinelSwitchover {
                     RewriteRisk.assess(context.dataNode(replica))
                             .ifPresent(risk -> context.warn("The sentinels will run CONFIG REWRITE on " + replica
                                     + ", as in any failover. After a rewrite, " + risk
-                                    + ". The rewrite copies such declarations into the main configuration file, so"
-                                    + " remove the duplicates before you restart the server"));
+                                    + ". Before you restart that server, remove the duplicate declarations that the rewrite adds to"
+ + " its main configuration file"));
                 }
             } catch (RedisException e) {
                 LOG.info("Cannot determine whether CONFIG REWRITE is safe on {}: {}", replica, e.getMessage());

@@ -64,9 +64,8 @@ final class SuccessorCheck {
         } else if (!objections.isEmpty()) {
             throw SwitchoverErrors.refused(
                     String.join("; ", objections)
-                            + ". To proceed anyway, add --accept-differences (in Java: acceptDifferences)"
-                            + ". To see a permanent fix, run lockstep doctor. For a temporary fix (lost when the"
-                            + " server restarts), run these commands",
+                            + ". To proceed anyway, add --accept-differences (in Java: acceptDifferences). For a permanent"
+ + " fix, see lockstep doctor. To fix this until the next restart, run these commands",
                     fixCommands);
         }
     }

@@ -184,9 +184,9 @@ record SwitchoverDecision(
             if (flagging != null) {
                 throw SwitchoverErrors.refused(
                         messagePrefix + "sentinel " + flagging.address() + " flags replica " + successor
-                                + " as down, although this host can reach the replica. Either the sentinel cannot"
-                                + " reach the replica, or the replica rejects the sentinel's credentials (auth-user,"
-                                + " auth-pass). To fix the credentials, copy the primary's ACL users to the replica",
+                                + " as down, although this host can reach the replica. Check the sentinel's network path to the"
+ + " replica. If the replica rejects the sentinel's credentials (auth-user, auth-pass), copy the"
+ + " primary's ACL users to it",
                         List.of(AclCommands.copyUsers(group.cli(), group.primary(), successor)));
             }
         }

@@ -1,4 +1,4 @@
-package dev.lockstep.cli.shared;
+package dev.lockstep.topology.internal;
 
 import java.util.Locale;
 
