@@ -178,9 +178,8 @@ class CutOverIT {
                             },
                             reported::add))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageFindingMatch("The target was emptied|a lost connection to the target")
-                    .hasMessageContaining("The source accepts writes again")
-                    .hasMessageContaining("start");
+                    .hasMessageFindingMatch("target was emptied.*restart sync|connection to the target.*try again")
+                    .hasMessageContaining("The source accepts writes again");
             long acknowledged = load.acknowledged[0].get();
             Releases.endPauseOfRedis6(source);
             Awaitility.await().atMost(Duration.ofSeconds(8)).until(() -> load.acknowledged[0].get() > acknowledged + 5);
