@@ -195,7 +195,7 @@ class FactoryReplacerIT {
                         assertThatThrownBy(() -> values.get("request_rate_limiter"))
                                 .hasMessageContaining("timeout of 300 ms");
                         assertThatThrownBy(() -> values.get("cart")).hasMessageContaining("timeout of 1 s");
-                        assertThat(log).doesNotContain("If that is the name of a cache");
+                        assertThat(log).doesNotContain("ignored lockstep.key-timeout");
                     });
         }
     }

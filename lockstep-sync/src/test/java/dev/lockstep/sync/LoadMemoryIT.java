@@ -428,7 +428,7 @@ class LoadMemoryIT {
 
         assertThat(result.warnings())
                 .anyMatch(text -> text.contains("Restarting the load"))
-                .noneMatch(text -> text.contains("were not loaded"));
+                .noneMatch(text -> text.contains("--existing keep preserves keys"));
         assertThat(result.targetKeys()).isEqualTo(3_999);
         assertThat(result.expired()).isEqualTo(4_000);
     }

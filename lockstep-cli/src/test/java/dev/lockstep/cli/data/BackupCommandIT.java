@@ -149,7 +149,7 @@ class BackupCommandIT {
 
             assertThat(Run.of("backup", "--dir", folder, "--release", before).code())
                     .isZero();
-            assertThat(Run.of("restore", folder, "--list").out()).doesNotContain("pinned");
+            assertThat(Run.of("restore", folder, "--list").out()).doesNotContain("until you unpin it");
 
             String inGap = Instant.parse(list.at("/gaps/0/from").asString())
                     .plusMillis(1)
