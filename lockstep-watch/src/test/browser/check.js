@@ -313,7 +313,7 @@ async function check() {
     await stop();
     await shows(page, '#lost', /since \d\d:\d\d:\d\d/);
     await shows(page, '#announcement', 'No updates from watch');
-    await look(page, shots, 'no-watch');
+    await look(page, shots, 'no-watch', { withoutWatch: true });
     await behindAProxyWithAToken();
     await membersAreOneCopy();
     await aBackupStops(standby);

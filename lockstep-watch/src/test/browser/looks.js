@@ -14,11 +14,13 @@ export async function open(browser, url) {
 }
 
 /** Takes eight screenshots, and checks each view. A view changes by its links, so this works without watch too. */
-export async function look(page, folder, state) {
+export async function look(page, folder, state, { withoutWatch = false } = {}) {
+    // Watch translates the texts of its state. Without watch, the last state stays in the language in which it came.
+    const untranslated = withoutWatch ? 'code, .lost .facts[data-texts=en]' : 'code';
     await page.evaluate(axe.source);
     for (const [lang, language] of [['zh', '中文'], ['en', 'English']]) {
         await page.getByRole('link', { name: language }).click();
-        await page.waitForSelector(`.facts[data-texts=${lang}], #lost`); // watch translates its texts
+        await page.waitForSelector(withoutWatch ? '#lost' : `.facts[data-texts=${lang}]`);
         for (const width of [390, 1280]) {
             await page.setViewportSize({ width, height: 900 });
             for (const theme of ['dark', 'light']) {
@@ -28,7 +30,7 @@ export async function look(page, folder, state) {
                 await page.screenshot({ path: `${folder}/${name}.png`, fullPage: true });
                 faults.push(...(await page.evaluate(inspect)).map(fault => `${name}: ${fault}`));
             }
-            faults.push(...(await page.evaluate(readAll)).map(fault => `${state}-${lang}-${width}: ${fault}`));
+            faults.push(...(await page.evaluate(readAll, untranslated)).map(fault => `${state}-${lang}-${width}: ${fault}`));
         }
     }
     console.log(`${state}: ${await page.textContent('h1')}`);
@@ -49,7 +51,7 @@ async function inspect() {
 }
 
 /** Runs in the browser. Unfolds everything, and finds the texts that are cut off, and those that are English on the Chinese page. */
-async function readAll() {
+async function readAll(untranslated) {
     const unfolded = [];
     for (let folded; (folded = [...document.querySelectorAll('details:not([open])')]).length > 0; unfolded.push(...folded)) {
         await Promise.all(folded.map(details => new Promise(resolve => Object.assign(details, { ontoggle: resolve, open: true }))));
@@ -70,14 +72,13 @@ async function readAll() {
     const commandsAndSettings = /lockstep (watch|backup|verify)|appendonly no|client list/g;
     const english = /\b[A-Za-z][a-z]+ [a-z]{2,}\b|(?<!\S)(s|ms|keys?|bytes|slots?|shard|replica|primary|sentinel|of|and|it)(?![\w-])/;
     const isEnglish = text => english.test(text.data.replace(commandsAndSettings, ''));
-    // Without watch, the last state stays in the language in which it came.
     const found = [];
     const walker = document.createTreeWalker(document.getElementById('page'), NodeFilter.SHOW_TEXT);
     for (let text; (text = walker.nextNode()); ) {
         if (!text.parentElement.closest('.unseen, thead, title') && isCut(text)) {
             found.push(`cut off: ${text.data}`);
         }
-        if (document.documentElement.lang !== 'en' && !text.parentElement.closest('code, .lost .facts') && isEnglish(text)) {
+        if (document.documentElement.lang !== 'en' && !text.parentElement.closest(untranslated) && isEnglish(text)) {
             found.push(`English: ${text.data}`);
         }
     }

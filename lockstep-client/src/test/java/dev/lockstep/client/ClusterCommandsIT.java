@@ -146,7 +146,7 @@ class ClusterCommandsIT {
                         assertThat(e.failures())
                                 .isNotEmpty()
                                 .allSatisfy(failure -> assertThat(failure.why()).hasMessageContaining("OOM"));
-                        assertThat(e).hasMessageMatching("(?s)MSET was split .* failed.*key-.*");
+                        assertThat(e).hasMessageMatching("(?s)MSET was split .* \\d+ of \\d+ parts failed.*key-.*");
                     });
         } finally {
             full.command("CONFIG", "SET", "maxmemory", "0");

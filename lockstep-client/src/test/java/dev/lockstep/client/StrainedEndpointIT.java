@@ -65,7 +65,7 @@ class StrainedEndpointIT {
             assertThatThrownBy(hasty::exclusive).isInstanceOf(NoPrimaryException.class);
             assertThatThrownBy(() -> hasty.sync().blpop(1, "jobs"))
                     .isInstanceOf(NotSentException.class)
-                    .hasMessageContaining("a dedicated connection to");
+                    .hasMessageContainingAll("a dedicated connection to", "could not be opened");
 
             assertThat(new InfoText(cache.primary().sync().info("stats")).number("rejected_connections", 0))
                     .isBetween(2L, 30L);

@@ -176,8 +176,8 @@ enum Trouble {
                         .contains("Check the server's log", at.folder().toString());
                 assertThat(at.snapshot().delete()).isTrue();
             }
-            case DEAD_REPLICA -> restart(at.otherReplica(), finding);
-            case DEAD_SENTINEL -> restart(at.lastSentinel(), finding);
+            case DEAD_REPLICA -> restart(at.otherReplica(), "replica", finding);
+            case DEAD_SENTINEL -> restart(at.lastSentinel(), "sentinel", finding);
             case FROZEN_PRIMARY -> {
                 assertThat(finding.seen()).contains(":" + at.primary().port());
                 at.primary().resume();
@@ -186,9 +186,9 @@ enum Trouble {
         }
     }
 
-    private static void restart(LocalServer server, Finding finding) {
+    private static void restart(LocalServer server, String role, Finding finding) {
         assertThat(finding.where()).endsWith(":" + server.port());
-        assertThat(finding.cure()).contains("Start the ");
+        assertThat(finding.cure()).contains("Start the " + role);
         server.restart();
     }
 

@@ -97,9 +97,11 @@ class DrillIT {
         assertThat(result.clients())
                 .hasSize(3)
                 .allMatch(client -> client.figures().unconfirmed() == -1);
-        // One more line follows if the failover happened to lose a write.
-        assertThat(VerdictTable.text(result).lines()).hasSizeBetween(11, 12);
+        // One more line follows if the failover lost a write, or if Lockstep warned that it might have.
+        Figures figures = result.clients().get(0).figures();
+        boolean mentionsLoss = figures.lost() > 0 || figures.reportedRollbacks() > 0 || figures.toldThere() != 0;
         assertThat(VerdictTable.text(result))
+                .hasLineCount(mentionsLoss ? 12 : 11)
                 .contains("lost INCR/RPUSH writes")
                 .containsPattern("Lockstep had no stale reads,\nwhile Lettuce MasterReplica had [0-9,]+\\.");
     }

@@ -185,7 +185,7 @@ class CutOverOrderIT {
                         .until(() -> logOfSync.stream().anyMatch(line -> line.contains("has crashed, is hung")));
                 assertThatThrownBy(order.listener(atFirstLine(hang))::give)
                         .isInstanceOf(SyncException.class)
-                        .hasMessageContaining("cancelled")
+                        .hasMessageContaining("The cut-over was cancelled")
                         .hasMessageEndingWith("Sync keeps running");
                 application.shutdownNow();
                 assertThat(sync.awaitOrderedCutOver(Duration.ZERO)).isEmpty();

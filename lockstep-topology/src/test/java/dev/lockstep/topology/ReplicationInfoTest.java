@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.topology.internal.decide.ReplicationAddresses;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class ReplicationInfoTest {
@@ -111,12 +112,18 @@ class ReplicationInfoTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "role:master", "role:sentinel\r\nmaster_replid:a", "role:\r\nmaster_replid:a", "-ERR"})
-    void a_text_without_role_or_history_is_refused_with_what_was_missing(String text) {
-        assertThatThrownBy(() -> ReplicationInfo.parse(text))
+    @CsvSource({
+        "'', has no role field; check that",
+        "role:master, has no master_replid field; check that",
+        "role:sentinel master_replid:a, role:sentinel; expected master or slave",
+        "role: master_replid:a, has no role field; check that",
+        "-ERR, has no role field; check that"
+    })
+    void a_text_without_role_or_history_is_refused_with_what_was_missing(String fields, String problem) {
+        assertThatThrownBy(() -> ReplicationInfo.parse(fields.replace(" ", "\r\n")))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("INFO replication")
-                .hasMessageMatching("(?s).*; (expected|check that) .*");
+                .hasMessageContaining(problem);
     }
 
     @ParameterizedTest

@@ -344,7 +344,7 @@ class StatusIT {
             int dead = nodes.get(2).port();
             nodes.get(2).kill();
             await().atMost(Duration.ofSeconds(30))
-                    .untilAsserted(() -> assertFails(cluster, "ERROR: slots ", "127.0.0.1:" + dead));
+                    .untilAsserted(() -> assertFails(cluster, "ERROR: slots ", ": primary 127.0.0.1:" + dead));
             assertThat(Run.of("status", cluster.uri()).code())
                     .as("as it was released")
                     .isZero();

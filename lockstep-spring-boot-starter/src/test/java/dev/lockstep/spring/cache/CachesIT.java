@@ -442,7 +442,7 @@ class CachesIT {
             assertThat(application).hasFailed();
             assertThat(Stream.iterate(application.getStartupFailure(), cause -> cause != null, Throwable::getCause)
                             .map(Throwable::getMessage))
-                    .anyMatch(message -> message.contains("but was 1 ms"))
+                    .anyMatch(message -> message.matches("(?s).*near cache lease must be .*, but was 1 ms.*"))
                     .anyMatch(message -> message.contains("lockstep.near-cache.prices"));
         });
     }

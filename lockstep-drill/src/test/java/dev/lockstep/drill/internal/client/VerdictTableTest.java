@@ -70,9 +70,9 @@ class VerdictTableTest {
                 .isEqualTo("Without the guard script, the servers lost 5 writes in 90 calls across 1 fault.");
         assertThat(VerdictTable.text(wiped)).contains(Headline.of(wiped), Headline.EMPTY_PRIMARY_NOTE);
         assertThat(Headline.of(lostFive(FaultKind.UNGUARDED_EMPTY_PRIMARY, Anomaly.LOSS_NOT_REPORTED)))
-                .matches("Lockstep had [0-9,]+ guarantee violation.*");
+                .startsWith("Lockstep had 1 guarantee violation");
         assertThat(Headline.of(lostFive(FaultKind.GUARDED_EMPTY_PRIMARY, Anomaly.CONFIRMED_WRITE_LOST)))
-                .matches("Lockstep had [0-9,]+ guarantee violation.*");
+                .startsWith("Lockstep had 1 guarantee violation");
     }
 
     private DrillResult lostFive(FaultKind fault, Anomaly anomaly) {

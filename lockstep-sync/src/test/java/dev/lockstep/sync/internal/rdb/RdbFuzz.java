@@ -101,7 +101,9 @@ final class RdbFuzz {
             }
             return true;
         } catch (OperatorNeededException e) {
-            assertThat(e).hasMessageMatching("(?is).*snapshot.*").hasMessageMatching("(?s).{40,900}");
+            assertThat(e)
+                    .hasMessageFindingMatch("snapshot|^Snapshot checksum mismatch at byte ")
+                    .hasMessageMatching("(?s).{40,900}");
             return false;
         }
     }

@@ -219,7 +219,8 @@ class PsyncSourceIT {
                 Generation old = received.current();
                 received.awaitTold("arrived", 1);
                 Generation now = received.awaitCaughtUp(servers.primary());
-                assertThat(received.reported.get(0)).contains("rejected a partial resync from offset ");
+                assertThat(received.reported.get(0))
+                        .contains("rejected a partial resync from offset " + old.endOffset() + " ");
                 assertThat(now).isNotSameAs(old);
                 assertThat(now.origin().offset()).isGreaterThan(old.endOffset());
                 assertThat(Received.units(old))
