@@ -1,5 +1,4 @@
 package dev.lockstep.cli;
-import picocli.CommandLine.Help.Ansi.Text;
 
 import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_COMMAND_LIST;
 import static picocli.CommandLine.Model.UsageMessageSpec.SECTION_KEY_DESCRIPTION;
@@ -16,6 +15,7 @@ import java.util.Map;
 import java.util.regex.Pattern;
 import picocli.CommandLine;
 import picocli.CommandLine.Help;
+import picocli.CommandLine.Help.Ansi.Text;
 import picocli.CommandLine.Help.Column;
 import picocli.CommandLine.Help.TextTable;
 import picocli.CommandLine.IHelpSectionRenderer;
@@ -98,10 +98,14 @@ final class HelpLayout {
             }
             return rows;
         };
-        int nameWidth = help.calcLongOptionColumnWidth(help.commandSpec().options(), help.commandSpec().positionalParameters(), help.colorScheme());
-        TextTable table = TextTable.forDefaultColumns(help.colorScheme(), nameWidth, help.commandSpec().usageMessage().width());
-        Help.Layout layout = new Help.Layout(help.colorScheme(), table, unbreakable, help.createDefaultParameterRenderer());
-        return help.optionListExcludingGroups(options, layout, help.createDefaultOptionSort(), help.parameterLabelRenderer())
+        int nameWidth = help.calcLongOptionColumnWidth(
+                help.commandSpec().options(), help.commandSpec().positionalParameters(), help.colorScheme());
+        TextTable table = TextTable.forDefaultColumns(
+                help.colorScheme(), nameWidth, help.commandSpec().usageMessage().width());
+        Help.Layout layout =
+                new Help.Layout(help.colorScheme(), table, unbreakable, help.createDefaultParameterRenderer());
+        return help.optionListExcludingGroups(
+                        options, layout, help.createDefaultOptionSort(), help.parameterLabelRenderer())
                 .replace(UNBREAKABLE_COLON, ":");
     }
 

@@ -183,7 +183,7 @@ final class ClientRuntime {
                 ? null
                 : "primary " + primary
                         + " may have been replaced in a failover: for longer than down-after-milliseconds, its role could"
- + " not be confirmed by a majority of the sentinels or by all replicas";
+                        + " not be confirmed by a majority of the sentinels or by all replicas";
     }
 
     private synchronized void logIsolation() {

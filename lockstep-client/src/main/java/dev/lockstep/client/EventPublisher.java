@@ -1,9 +1,9 @@
 package dev.lockstep.client;
-import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.runtime.Counters;
 import dev.lockstep.client.internal.runtime.Events;
+import dev.lockstep.topology.internal.Durations;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -128,7 +128,7 @@ final class EventPublisher implements Events {
         if (first) {
             log.warn(
                     "Shard {}: too many writes are awaiting replication for Lockstep to track them all. If a"
- + " failover loses the oldest ones, the loss report will include their number, but not their keys. {}",
+                            + " failover loses the oldest ones, the loss report will include their number, but not their keys. {}",
                     shard,
                     reason.get());
         }

@@ -1,7 +1,7 @@
 package dev.lockstep.client;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.topology.Position;
+import dev.lockstep.topology.internal.Plural;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -79,7 +79,8 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
         }
         String summary = describeCounts() + " lost in shard " + shard + describeKeys();
         if (forgotten > 0) {
-            summary += ". Up to " + Plural.of(forgotten, "earlier write") + " with unknown keys may also have been lost";
+            summary +=
+                    ". Up to " + Plural.of(forgotten, "earlier write") + " with unknown keys may also have been lost";
         }
         if (confirmedToo) {
             summary += ". Even fully replicated writes may be missing. Possible causes: a restart with older data,"

@@ -1,5 +1,4 @@
 package dev.lockstep.client;
-import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.client.internal.call.CallPolicy;
 import dev.lockstep.client.internal.path.Batch;
@@ -7,6 +6,7 @@ import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.ViewConnection;
 import dev.lockstep.client.lettuce.Batched;
 import dev.lockstep.client.lettuce.Facade;
+import dev.lockstep.topology.internal.Durations;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.sync.RedisCommands;

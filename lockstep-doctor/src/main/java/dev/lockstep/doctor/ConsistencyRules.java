@@ -1,5 +1,4 @@
 package dev.lockstep.doctor;
-import dev.lockstep.topology.ShellText;
 
 import static dev.lockstep.doctor.Query.FUNCTIONS;
 import static dev.lockstep.doctor.Query.INFO;
@@ -13,6 +12,7 @@ import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.Trials;
 import dev.lockstep.topology.Trials.Fix;
 import dev.lockstep.topology.internal.Keyspace;

@@ -1,5 +1,4 @@
 package dev.lockstep.doctor;
-import dev.lockstep.topology.ShellText;
 
 import static dev.lockstep.doctor.Query.INFO;
 import static dev.lockstep.doctor.Query.SENTINEL_CKQUORUM;
@@ -13,6 +12,7 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.ShellText;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -202,7 +202,9 @@ final class SentinelRules {
                         Message.of("doctor.sentinel-cannot-vote.risk"),
                         FixText.of(Message.of("doctor.sentinel-cannot-vote.fix"))
                                 .addCommands(facts.cli().atSentinel(sentinel.address(), grant))
-.addOptIn(Message.of("doctor.sentinel-cannot-vote.persist"), facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG")));
+                                .addOptIn(
+                                        Message.of("doctor.sentinel-cannot-vote.persist"),
+                                        facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG")));
             }
         }
     }

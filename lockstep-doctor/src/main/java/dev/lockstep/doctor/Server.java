@@ -1,5 +1,4 @@
 package dev.lockstep.doctor;
-import dev.lockstep.topology.ShellText;
 
 import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Message;
@@ -7,6 +6,7 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.SlotTable;
 import dev.lockstep.topology.internal.Keyspace;
 import dev.lockstep.topology.internal.SlotMigration;

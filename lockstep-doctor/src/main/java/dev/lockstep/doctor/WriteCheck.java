@@ -1,9 +1,9 @@
 package dev.lockstep.doctor;
-import dev.lockstep.topology.ShellText;
 
 import static dev.lockstep.doctor.RecommendedSettings.MIN_REPLICAS_TO_WRITE;
 
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.ArrayList;
 import java.util.List;

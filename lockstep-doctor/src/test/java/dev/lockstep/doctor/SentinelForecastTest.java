@@ -27,7 +27,10 @@ class SentinelForecastTest {
     }
 
     private static void assertWaits(Given given, String advice) {
-        assertThat(given.cure("no-primary")).isEqualTo("Wait. " + advice + ". Do not restart the failed primary before the failover ends: without an AOF, it would roll back its replicas");
+        assertThat(given.cure("no-primary"))
+                .isEqualTo(
+                        "Wait. " + advice
+                                + ". Do not restart the failed primary before the failover ends: without an AOF, it would roll back its replicas");
         assertThat(given.found())
                 .filteredOn(finding -> !finding.awaitsFailover())
                 .singleElement()

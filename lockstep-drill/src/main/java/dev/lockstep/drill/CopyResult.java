@@ -1,10 +1,10 @@
 package dev.lockstep.drill;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.internal.copy.WriteRate;
 import dev.lockstep.drill.internal.report.EnumIds;
 import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.topology.internal.Plural;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;

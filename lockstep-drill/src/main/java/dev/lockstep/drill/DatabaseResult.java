@@ -1,9 +1,9 @@
 package dev.lockstep.drill;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.internal.database.DatabaseFaultTable;
 import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.drill.internal.report.ResultTable;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -187,9 +187,9 @@ public record DatabaseResult(
         table.addStatistic(
                 "extra writer recovery time vs. no cache",
                 "How much longer writers took to recover from a database fault than writers without a cache, in"
- + " the worst case. The target is 2 s on an idle machine; missing it does not affect the verdict."
- + " A writer has recovered once it has completed two transactions and no longer stalls."
- + " Overlapping faults count only if the target was missed.",
+                        + " the worst case. The target is 2 s on an idle machine; missing it does not affect the verdict."
+                        + " A writer has recovered once it has completed two transactions and no longer stalls."
+                        + " Overlapping faults count only if the target was missed.",
                 this::formatMaxRecoveryDelay);
         table.addCount(
                 "  transactions still failing after 2 s",
@@ -216,8 +216,8 @@ public record DatabaseResult(
         table.addCount(
                 "    stale, but exempt",
                 "Stale reads from a database replica that are not violations: either an older Lockstep version"
- + " made the read, or an eventually consistent cache (\"soon equal\") could not reach the database"
- + " primary.",
+                        + " made the read, or an eventually consistent cache (\"soon equal\") could not reach the database"
+                        + " primary.",
                 cache -> cache.figures().excused());
         table.addCount(
                 "values refreshed before expiry", cache -> cache.figures().refreshes());

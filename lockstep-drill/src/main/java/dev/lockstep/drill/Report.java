@@ -1,5 +1,4 @@
 package dev.lockstep.drill;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.internal.client.ClientTable;
 import dev.lockstep.drill.internal.report.Formats;
@@ -7,6 +6,7 @@ import dev.lockstep.drill.internal.report.Headline;
 import dev.lockstep.drill.internal.report.ReportPage;
 import dev.lockstep.drill.internal.report.ResultTable;
 import dev.lockstep.drill.internal.report.TimelinePicture;
+import dev.lockstep.topology.internal.Plural;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -109,7 +109,9 @@ public final class LocalEndpoint implements AutoCloseable {
                     "An endpoint needs at least one server, such as primary() of a deployment");
         }
         if (rules.parsesCommands() && chosen.stream().anyMatch(LocalEndpoint::hasTls)) {
-            throw new IllegalArgumentException("This endpoint inspects commands, so it cannot proxy the TLS connections of " + describe(chosen) + ". Start the servers without TLS, or use LocalEndpoint.to(…) for a plain TCP proxy.");
+            throw new IllegalArgumentException(
+                    "This endpoint inspects commands, so it cannot proxy the TLS connections of " + describe(chosen)
+                            + ". Start the servers without TLS, or use LocalEndpoint.to(…) for a plain TCP proxy.");
         }
         return List.copyOf(chosen);
     }

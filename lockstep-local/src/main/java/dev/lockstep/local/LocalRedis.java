@@ -382,8 +382,8 @@ public final class LocalRedis {
         if (links && !Network.hasSourceAddresses()) {
             throw new LocalRedisException(
                     "Network fault injection requires Linux, because it uses several loopback addresses. 'lockstep"
- + " drill --demo' works on any system. In tests, use replicationLinks(true) instead of links(true)"
- + " to inject faults into replication only");
+                            + " drill --demo' works on any system. In tests, use replicationLinks(true) instead of links(true)"
+                            + " to inject faults into replication only");
         }
         LocalDeployment deployment = new LocalDeployment(this, ServerBinary.find(serverBin));
         try {

@@ -1,8 +1,7 @@
 package dev.lockstep.nearcache;
-import dev.lockstep.topology.internal.Durations;
 
+import dev.lockstep.topology.internal.Durations;
 import java.time.Duration;
-import java.util.concurrent.TimeUnit;
 
 /**
  * How much a near cache keeps, and for how long without a reply from the primary. Immutable; each setter returns a new spec.
@@ -55,8 +54,8 @@ public final class NearCacheSpec {
 
     private static Duration requireInRange(String name, Duration time, Duration min, Duration max) {
         if (time.compareTo(min) < 0 || time.compareTo(max) > 0) {
-            throw new IllegalArgumentException("The near cache " + name + " must be between " + Durations.format(min) + " and "
-                    + Durations.format(max) + ", but was " + Durations.format(time));
+            throw new IllegalArgumentException("The near cache " + name + " must be between " + Durations.format(min)
+                    + " and " + Durations.format(max) + ", but was " + Durations.format(time));
         }
         return time;
     }

@@ -128,7 +128,7 @@ final class PrimaryVerifier {
         return control.send("INFO", "server").thenApply(reply -> {
             throw new ProxyException("it rejects connections without a client certificate (" + Causes.rootMessage(cause)
                     + "). To use the proxy's certificate (certFile in the Redis URI) for all client connections, add"
- + " --lend-certificate");
+                    + " --lend-certificate");
         });
     }
 

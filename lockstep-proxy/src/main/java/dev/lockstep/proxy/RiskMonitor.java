@@ -137,8 +137,9 @@ final class RiskMonitor {
         if (primary == null) {
             return null;
         }
-        return "The primary " + primary + " appears to be isolated and may have been replaced: its role cannot be confirmed by a majority"
- + " of the sentinels or by all replicas. Check the network and the sentinels"
+        return "The primary " + primary
+                + " appears to be isolated and may have been replaced: its role cannot be confirmed by a majority"
+                + " of the sentinels or by all replicas. Check the network and the sentinels"
                 + (watcher.deployment().holdWhenIsolated()
                         ? ""
                         : ". Writes may be lost in the meantime. To make clients wait instead, add holdWhenIsolated=yes"

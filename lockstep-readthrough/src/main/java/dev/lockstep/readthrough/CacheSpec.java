@@ -1,5 +1,4 @@
 package dev.lockstep.readthrough;
-import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.nearcache.NearCacheSpec;
 import dev.lockstep.readthrough.internal.log.Rule;
@@ -7,9 +6,9 @@ import dev.lockstep.readthrough.internal.protocol.NearLease;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import dev.lockstep.readthrough.internal.support.CacheConfig.FollowSpec;
 import dev.lockstep.readthrough.internal.support.CacheConfig.NearSpec;
+import dev.lockstep.topology.internal.Durations;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -270,7 +269,9 @@ public final class CacheSpec<V> {
     void validate() {
         if (followSpec != null && agreement != Agreement.NEVER_OLDER) {
             throw new IllegalArgumentException(
-                    "Invalidation from the database change log (follow=" + followSpec.describeRules() + ") requires the consistency level 'never-older', but this cache uses '" + agreement.id() + "'. At that level, evictions lost in a Redis failover would go undetected");
+                    "Invalidation from the database change log (follow=" + followSpec.describeRules()
+                            + ") requires the consistency level 'never-older', but this cache uses '" + agreement.id()
+                            + "'. At that level, evictions lost in a Redis failover would go undetected");
         }
         if (times.refreshAhead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
             throw new IllegalArgumentException("refreshAhead (" + Durations.format(times.refreshAhead)
@@ -282,8 +283,8 @@ public final class CacheSpec<V> {
                     + ", but must be at most "
                     + Durations.format(NearLease.MAX_DURATION)
                     + ". Every transaction that evicts from this cache waits for the lease to expire, so that no near"
- + " cache serves the old value. Shorten the lease, or allow briefly stale reads with the"
- + " consistency level "
+                    + " cache serves the old value. Shorten the lease, or allow briefly stale reads with the"
+                    + " consistency level "
                     + Agreement.SOON_EQUAL.id());
         }
     }

@@ -358,8 +358,8 @@ public final class ReadThrough<K, V> {
         if (invalidator != null) {
             warnings.warnOnce(
                     "The cache '{}' may serve stale values, because changed() evicts only after the commit. For"
- + " strong consistency (never-older), call changing(connection, keys) before the commit instead."
- + " Use changed() only for writes made by other applications",
+                            + " strong consistency (never-older), call changing(connection, keys) before the commit instead."
+                            + " Use changed() only for writes made by other applications",
                     keyspace);
         }
     }

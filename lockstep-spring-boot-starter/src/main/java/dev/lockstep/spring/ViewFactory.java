@@ -54,8 +54,8 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
                 && properties.view() == null
                 && readFrom.equals(Optional.of(ReadFrom.UPSTREAM_PREFERRED))) {
             log.warn("Lockstep treats read-from=upstream-preferred as primary-only, so reads block during a failover."
- + " Set lockstep.view=primary-preferred to fall back to a replica, or lockstep.view=primary to"
- + " silence this warning");
+                    + " Set lockstep.view=primary-preferred to fall back to a replica, or lockstep.view=primary to"
+                    + " silence this warning");
         }
         return new ViewFactory(properties, reads, builder -> {
             if (preferReplicas != null && !preferReplicas.isBlank()) {

@@ -88,8 +88,9 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--release",
             paramLabel = "NAME",
-            description = "Unpin a restore point and exit. The backup automatically pins the last restore point before a"
- + " major data loss, which exempts it from --keep.",
+            description =
+                    "Unpin a restore point and exit. The backup automatically pins the last restore point before a"
+                            + " major data loss, which exempts it from --keep.",
             order = 6)
     private @Nullable String momentToRelease;
 
@@ -126,7 +127,7 @@ public final class BackupCommand implements Callable<Integer> {
             names = "--upload-lag",
             paramLabel = "TIME",
             description = "Maximum delay before a write is passed to the --after program for upload. A shorter delay"
- + " creates more files. Minimum: 1m. Default: 1h.",
+                    + " creates more files. Minimum: 1m. Default: 1h.",
             order = 9)
     private Duration uploadLag = Duration.ofHours(1);
 

@@ -1,5 +1,4 @@
 package dev.lockstep.cli.data;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.cli.shared.DurationConverter;
 import dev.lockstep.cli.shared.Output;
@@ -8,6 +7,7 @@ import dev.lockstep.cli.shared.Table;
 import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.LossCandidate;
+import dev.lockstep.topology.internal.Plural;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;

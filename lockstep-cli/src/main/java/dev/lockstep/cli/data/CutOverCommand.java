@@ -90,8 +90,9 @@ public final class CutOverCommand implements Callable<Integer> {
     @Option(
             names = "--quiet-for",
             paramLabel = "TIME",
-            description = "If you stop the writers yourself (see --no-pause), how long the source must be free of writes"
- + " before the cut-over continues. Default: 1.5s, or longer for a source with infrequent writes.",
+            description =
+                    "If you stop the writers yourself (see --no-pause), how long the source must be free of writes"
+                            + " before the cut-over continues. Default: 1.5s, or longer for a source with infrequent writes.",
             order = 4)
     private Duration quietPeriod = Duration.ZERO;
 
@@ -105,7 +106,7 @@ public final class CutOverCommand implements Callable<Integer> {
     @Option(
             names = "--source-lost",
             description = "Fail over to the target when the source is down. Writes that sync has already buffered are"
- + " applied first; any later writes are lost.",
+                    + " applied first; any later writes are lost.",
             order = 10)
     private boolean sourceLost;
 
@@ -199,7 +200,7 @@ public final class CutOverCommand implements Callable<Integer> {
         return "The sync keeps running"
                 + (facts.exitCode() == ExitCode.FINDINGS
                         ? ". To fix the differences, make sure that nothing else writes to the target. Then force a new"
- + " full copy by running DEL '" + checkpointKey() + "' on the target"
+                                + " full copy by running DEL '" + checkpointKey() + "' on the target"
                         : "");
     }
 

@@ -1,5 +1,4 @@
 package dev.lockstep.cli.data;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.cli.shared.DurationConverter;
 import dev.lockstep.cli.shared.Output;
@@ -7,6 +6,7 @@ import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
+import dev.lockstep.topology.internal.Plural;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

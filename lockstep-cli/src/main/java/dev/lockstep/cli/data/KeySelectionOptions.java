@@ -54,9 +54,10 @@ final class KeySelectionOptions {
     @Option(
             names = "--copy-name",
             paramLabel = "NAME",
-            description = "Name of this sync job. Required if several jobs write to the same target, in which case their"
- + " keys must not overlap (see --include, --map-prefix and --map-database). A named job never"
- + " deletes function libraries from the target.",
+            description =
+                    "Name of this sync job. Required if several jobs write to the same target, in which case their"
+                            + " keys must not overlap (see --include, --map-prefix and --map-database). A named job never"
+                            + " deletes function libraries from the target.",
             order = 7)
     private @Nullable String copyName;
 

@@ -1,11 +1,11 @@
 package dev.lockstep.cli.data;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.sync.LoadResult;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.internal.Plural;
 import java.nio.file.Path;
 import java.util.List;
 

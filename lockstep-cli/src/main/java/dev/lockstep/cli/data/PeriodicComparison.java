@@ -1,5 +1,4 @@
 package dev.lockstep.cli.data;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
@@ -9,6 +8,7 @@ import dev.lockstep.sync.verify.VerifyListener;
 import dev.lockstep.sync.verify.VerifyProgress;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.internal.Plural;
 import dev.lockstep.watch.CopyState.Comparison;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;

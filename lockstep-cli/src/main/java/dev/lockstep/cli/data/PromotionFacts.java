@@ -1,11 +1,11 @@
 package dev.lockstep.cli.data;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.PromotionResult;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.Plural;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;

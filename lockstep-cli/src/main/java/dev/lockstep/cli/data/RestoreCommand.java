@@ -121,17 +121,18 @@ public final class RestoreCommand implements Callable<Integer> {
             names = "--expiry",
             paramLabel = "HOW",
             description = "How to restore TTLs. 'true' keeps the original expiry times, so keys that have since expired"
- + " are skipped. 'as-then' gives each key the remaining TTL that it had at the restore point."
- + " Default: true.",
+                    + " are skipped. 'as-then' gives each key the remaining TTL that it had at the restore point."
+                    + " Default: true.",
             order = 9)
     private Expiry expiry = Expiry.TRUE;
 
     @Option(
             names = "--existing",
             paramLabel = "WHAT",
-            description = "What to do if the target already has keys: fail (restore nothing), keep (add only the missing"
- + " keys), replace (first delete the keys that match the filters) or wipe (first empty the"
- + " target). Default: fail.",
+            description =
+                    "What to do if the target already has keys: fail (restore nothing), keep (add only the missing"
+                            + " keys), replace (first delete the keys that match the filters) or wipe (first empty the"
+                            + " target). Default: fail.",
             order = 10)
     private Existing existing = Existing.FAIL;
 

@@ -89,7 +89,8 @@ record RestoreFacts(
             output.line("Restore point: '" + name + "', " + when
                     + ", created automatically when the backup detected a key loss.");
         } else {
-            output.line("Restore point: " + when + ". Each shard is restored to within a few milliseconds of that time.");
+            output.line(
+                    "Restore point: " + when + ". Each shard is restored to within a few milliseconds of that time.");
         }
     }
 

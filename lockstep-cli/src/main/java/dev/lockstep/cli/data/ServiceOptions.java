@@ -29,8 +29,9 @@ final class ServiceOptions {
     @Option(
             names = "--listen",
             paramLabel = "ADDRESS",
-            description = "Serve /metrics, /healthz and /readyz over HTTP on HOST:PORT. A port alone binds to 127.0.0.1."
- + " 'lockstep watch --copy' reads the sync status from this address.",
+            description =
+                    "Serve /metrics, /healthz and /readyz over HTTP on HOST:PORT. A port alone binds to 127.0.0.1."
+                            + " 'lockstep watch --copy' reads the sync status from this address.",
             order = 40)
     private @Nullable String listen;
 

@@ -106,7 +106,7 @@ public final class SyncCommand implements Callable<Integer> {
             names = "--member",
             paramLabel = "I/N",
             description = "Run as process I (0 to N-1) of N processes that sync a cluster together. Each process copies"
- + " its share of the slots, and needs its own --spool. Default: a single process.",
+                    + " its share of the slots, and needs its own --spool. Default: a single process.",
             order = 11)
     private Member member = Member.ONLY;
 
@@ -130,10 +130,11 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--existing",
             paramLabel = "WHAT",
-            description = "What to do if the target already has keys: replace (delete those that are not in the source),"
- + " fail (refuse to start), wipe (first empty the target) or keep (add only the missing keys;"
- + " files only). Default: fail for files, otherwise replace. An empty source never empties the"
- + " target unless you set this option.",
+            description =
+                    "What to do if the target already has keys: replace (delete those that are not in the source),"
+                            + " fail (refuse to start), wipe (first empty the target) or keep (add only the missing keys;"
+                            + " files only). Default: fail for files, otherwise replace. An empty source never empties the"
+                            + " target unless you set this option.",
             order = 10)
     private Existing existing = Existing.REPLACE;
 
@@ -156,15 +157,16 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--accept-loss",
-            description = "Continue even if the source has lost more than half of its keys, for example in a restart, and"
- + " delete those keys from the target too. Applies only until the target has caught up.",
+            description =
+                    "Continue even if the source has lost more than half of its keys, for example in a restart, and"
+                            + " delete those keys from the target too. Applies only until the target has caught up.",
             order = 15)
     private boolean acceptLoss;
 
     @Option(
             names = "--pin-target",
             description = "Remember which deployment is the target, and refuse to restart if --to later points to a"
- + " different one that contains keys. Recommended if sync is restarted automatically.",
+                    + " different one that contains keys. Recommended if sync is restarted automatically.",
             order = 15)
     private boolean pinTarget;
 
@@ -244,7 +246,7 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--writes-stopped",
             description = "With --cut-over, do not pause the source, because you have already stopped all writers. Use"
- + " this if the source rejects CLIENT PAUSE. The cut-over fails if a client is still writing.",
+                    + " this if the source rejects CLIENT PAUSE. The cut-over fails if a client is still writing.",
             order = 23)
     private boolean writesStopped;
 
@@ -259,7 +261,7 @@ public final class SyncCommand implements Callable<Integer> {
             names = "--overwrite-cut-over",
             paramLabel = "TIME",
             description = "Overwrite a target even though the application has already been cut over to it. To confirm,"
- + " pass the time of that cut-over, as shown in sync's error message.",
+                    + " pass the time of that cut-over, as shown in sync's error message.",
             converter = CutOverTimeConverter.class,
             order = 25)
     private @Nullable Instant overwriteCutOver;

@@ -1,5 +1,4 @@
 package dev.lockstep.cli.data;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.CutOverListener;
@@ -7,6 +6,7 @@ import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.topology.internal.Plural;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
@@ -148,10 +148,12 @@ final class SyncLog implements SyncListener, CutOverListener {
         return switch (progress.phase()) {
             case CONNECTING -> "stopped while connecting; the next run resumes from any progress saved in the target";
             case FULL_COPY ->
-                "the full copy stopped after " + Plural.of(progress.keys(), "key") + ". The next run resumes it if the snapshot was fully downloaded, and otherwise starts over";
+                "the full copy stopped after " + Plural.of(progress.keys(), "key")
+                        + ". The next run resumes it if the snapshot was fully downloaded, and otherwise starts over";
             case CATCH_UP, LIVE ->
-                "the target has all writes up to replication offset " + progress.applied() + ". The next run resumes from there, provided the later writes are still on disk or in the"
- + " source's replication backlog";
+                "the target has all writes up to replication offset " + progress.applied()
+                        + ". The next run resumes from there, provided the later writes are still on disk or in the"
+                        + " source's replication backlog";
         };
     }
 }

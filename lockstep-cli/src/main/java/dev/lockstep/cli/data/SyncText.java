@@ -1,5 +1,4 @@
 package dev.lockstep.cli.data;
-import dev.lockstep.topology.internal.Plural;
 
 import static org.jline.utils.AttributedStyle.DEFAULT;
 import static org.jline.utils.AttributedStyle.GREEN;
@@ -8,6 +7,7 @@ import static org.jline.utils.AttributedStyle.YELLOW;
 import dev.lockstep.cli.data.SyncFacts.ShardFacts;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;

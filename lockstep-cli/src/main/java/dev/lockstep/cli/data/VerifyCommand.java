@@ -91,7 +91,7 @@ public final class VerifyCommand implements Callable<Integer> {
             names = "--max-age",
             paramLabel = "TIME",
             description = "Exit with 3 unless the latest restore point is usable and newer than TIME, and the backed-up"
- + " server is still in use. Earlier gaps in the backup are ignored.",
+                    + " server is still in use. Earlier gaps in the backup are ignored.",
             order = 2)
     private @Nullable Duration maxAge;
 
@@ -143,7 +143,7 @@ public final class VerifyCommand implements Callable<Integer> {
             split = ",",
             description =
                     "Ignore metadata that sync was allowed to discard. Pass the same value as for sync --lose, such"
- + " as field-expiry to ignore hash field TTLs.",
+                            + " as field-expiry to ignore hash field TTLs.",
             order = 10)
     private String[] droppedFeatures = {};
 

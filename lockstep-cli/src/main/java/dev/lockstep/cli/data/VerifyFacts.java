@@ -1,5 +1,4 @@
 package dev.lockstep.cli.data;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Table;
@@ -7,6 +6,7 @@ import dev.lockstep.sync.Member;
 import dev.lockstep.sync.verify.Difference;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.internal.Plural;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
@@ -84,7 +84,7 @@ record VerifyFacts(
         }
         if (member != null) {
             output.line("Only the subset of keys selected by --member was compared. Source and target are equal if"
- + " verify reports EQUAL for every subset.");
+                    + " verify reports EQUAL for every subset.");
         }
         if (noKeyChosen) {
             output.line("No key in the source or target" + (member == null ? "" : " that is assigned to this --member")

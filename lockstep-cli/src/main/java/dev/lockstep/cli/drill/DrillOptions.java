@@ -96,8 +96,8 @@ final class DrillOptions {
             names = "--without-psync",
             paramLabel = "HOW",
             description = "With --workload sync, disable PSYNC on the source, and test how sync detects changes without"
- + " it: tracking (CLIENT TRACKING), events (keyspace notifications) or none (repeated full scans)."
- + " The faults are fixed, and the default rate is 2000 writes per second.",
+                    + " it: tracking (CLIENT TRACKING), events (keyspace notifications) or none (repeated full scans)."
+                    + " The faults are fixed, and the default rate is 2000 writes per second.",
             order = 11)
     private @Nullable String withoutPsync;
 
@@ -124,8 +124,8 @@ final class DrillOptions {
             names = "--faults",
             paramLabel = "LIST",
             description = "Comma-separated faults to inject. Pass an unknown name to list them. The default depends on"
- + " --workload: all faults for client, slot migrations and primary faults for database, and the"
- + " set 'usual' for sync. Atomic and cancelled slot migrations are never included by default.",
+                    + " --workload: all faults for client, slot migrations and primary faults for database, and the"
+                    + " set 'usual' for sync. Atomic and cancelled slot migrations are never included by default.",
             order = 3)
     private @Nullable String faults;
 
@@ -198,14 +198,15 @@ final class DrillOptions {
             names = "--older-release",
             paramLabel = "JAR",
             description = "With --workload database, simulate a rolling upgrade: half of the application processes run"
- + " this older lockstep.jar, which also creates the database tables.",
+                    + " this older lockstep.jar, which also creates the database tables.",
             order = 16)
     private @Nullable Path olderRelease;
 
     @Option(
             names = "--no-controls",
-            description = "With --workload database, reduce the load by skipping the conventional caches that normally run"
- + " as a baseline.",
+            description =
+                    "With --workload database, reduce the load by skipping the conventional caches that normally run"
+                            + " as a baseline.",
             order = 17)
     private boolean noControls;
 

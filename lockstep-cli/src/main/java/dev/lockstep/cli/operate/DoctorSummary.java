@@ -1,5 +1,4 @@
 package dev.lockstep.cli.operate;
-import dev.lockstep.topology.internal.Plural;
 
 import static org.jline.utils.AttributedStyle.BOLD;
 import static org.jline.utils.AttributedStyle.DEFAULT;
@@ -11,6 +10,7 @@ import dev.lockstep.doctor.Promises;
 import dev.lockstep.doctor.Report;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,6 +1,4 @@
 package dev.lockstep.cli.operate;
-import java.util.function.UnaryOperator;
-import dev.lockstep.topology.internal.Plural;
 
 import static org.jline.utils.AttributedStyle.BOLD;
 import static org.jline.utils.AttributedStyle.CYAN;
@@ -17,10 +15,12 @@ import dev.lockstep.doctor.Report;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jline.utils.AttributedString;
 import org.jline.utils.AttributedStringBuilder;
@@ -97,7 +97,8 @@ final class DoctorText {
     }
 
     /** Lists the skipped checks and the client guarantees that this deployment does not support. Empty if there are none. */
-    static List<AttributedString> limitations(List<NotChecked> notChecked, Map<Promise, String> unsupported, UnaryOperator<String> escape) {
+    static List<AttributedString> limitations(
+            List<NotChecked> notChecked, Map<Promise, String> unsupported, UnaryOperator<String> escape) {
         List<AttributedString> lines = new ArrayList<>();
         appendNotChecked(notChecked, escape, lines);
         if (!unsupported.isEmpty()) {
@@ -108,7 +109,8 @@ final class DoctorText {
     }
 
     /** One line for each server and reason. */
-    private static void appendNotChecked(List<NotChecked> notChecked, UnaryOperator<String> escape, List<AttributedString> lines) {
+    private static void appendNotChecked(
+            List<NotChecked> notChecked, UnaryOperator<String> escape, List<AttributedString> lines) {
         Map<String, List<String>> codesByReason = new LinkedHashMap<>();
         for (NotChecked rule : notChecked) {
             codesByReason

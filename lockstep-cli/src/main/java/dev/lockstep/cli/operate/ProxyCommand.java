@@ -119,8 +119,9 @@ public final class ProxyCommand implements Callable<Integer> {
 
     @Option(
             names = "--lend-certificate",
-            description = "Authenticate every client connection to Redis with the proxy's own TLS certificate (certFile in"
- + " the URI).",
+            description =
+                    "Authenticate every client connection to Redis with the proxy's own TLS certificate (certFile in"
+                            + " the URI).",
             order = 23)
     private boolean lendCertificate;
 

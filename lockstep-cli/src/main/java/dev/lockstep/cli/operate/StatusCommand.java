@@ -178,6 +178,11 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     private static void show(DeploymentStatus status, Screen screen, Output output) {
-        output.result(status, stdout -> screen.show(Output.isTerminal(1) ? StatusText.terminalLines(status, Output.terminalColumns()) : StatusText.lines(status)));
+        output.result(
+                status,
+                stdout -> screen.show(
+                        Output.isTerminal(1)
+                                ? StatusText.terminalLines(status, Output.terminalColumns())
+                                : StatusText.lines(status)));
     }
 }

@@ -57,8 +57,9 @@ public final class SwitchoverCommand implements Callable<Integer> {
 
     @Option(
             names = "--accept-differences",
-            description = "Proceed even if applications may be unable to authenticate or write to the new primary, or an"
- + " atomic slot migration would be aborted.",
+            description =
+                    "Proceed even if applications may be unable to authenticate or write to the new primary, or an"
+                            + " atomic slot migration would be aborted.",
             order = 2)
     private boolean acceptDifferences;
 

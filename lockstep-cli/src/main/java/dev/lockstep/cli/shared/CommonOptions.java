@@ -109,8 +109,9 @@ public final class CommonOptions {
         if (command.commandLine().getParseResult().originalArgs().stream().anyMatch(URI_WITH_PASSWORD.asPredicate())) {
             output.event(
                     Level.WARN,
-                    "The password in the URI is visible to other users in the process list. Set " + variables + " instead, or use a URI option that reads it from a file (passwordFile, sentinelPasswordFile or"
- + " keyPasswordFile)"
+                    "The password in the URI is visible to other users in the process list. Set " + variables
+                            + " instead, or use a URI option that reads it from a file (passwordFile, sentinelPasswordFile or"
+                            + " keyPasswordFile)"
                             + (command.findOption("--config") == null ? "" : ", or move the URI to a --config file"));
         }
     }

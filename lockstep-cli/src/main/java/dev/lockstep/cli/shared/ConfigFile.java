@@ -185,7 +185,7 @@ final class ConfigFile {
                     value.getStartMark(),
                     key
                             + " contains \\x inside double quotes, which YAML reads as a Unicode character. For a raw byte,"
- + " use single quotes");
+                            + " use single quotes");
         }
         return isQuoted(value) ? scalar.getValue() : scalar.getValue().strip(); // YAML ends a block with a line break
     }

@@ -92,7 +92,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                             .anyMatch(name -> pattern.equals(names.match(name, /* ignoreOptions= */ true)))
                     && managers.extenderOf(pattern).hasComputedNames) {
                 caveat = "if your cache manager appends a tenant ID to cache names, configure these settings for a"
- + " pattern such as " + pattern
+                        + " pattern such as " + pattern
                         + ":*";
             }
             if (caveat != null) {

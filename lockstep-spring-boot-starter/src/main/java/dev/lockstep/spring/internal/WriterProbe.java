@@ -67,7 +67,11 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
         private static final long serialVersionUID = 1;
 
         Abort() {
-            super("Not an error: Lockstep throws this internally while inspecting a RedisCacheWriter", null, false, false);
+            super(
+                    "Not an error: Lockstep throws this internally while inspecting a RedisCacheWriter",
+                    null,
+                    false,
+                    false);
         }
     }
 

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.verify;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.sync.internal.server.RoundTripTime;
+import dev.lockstep.topology.internal.Plural;
 import java.time.Duration;
 
 /**

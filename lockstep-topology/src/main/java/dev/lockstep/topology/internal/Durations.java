@@ -1,6 +1,6 @@
 package dev.lockstep.topology.internal;
-import java.time.Duration;
 
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 
 /** Formats durations for messages. */

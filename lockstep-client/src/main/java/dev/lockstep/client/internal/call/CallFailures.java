@@ -1,5 +1,4 @@
 package dev.lockstep.client.internal.call;
-import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.NotSentException;
@@ -7,6 +6,7 @@ import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
 import dev.lockstep.client.StaleReadException;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Durations;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisException;
 import org.jspecify.annotations.Nullable;

@@ -1,6 +1,6 @@
 package dev.lockstep.client.internal.call;
-import dev.lockstep.topology.internal.Durations;
 
+import dev.lockstep.topology.internal.Durations;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 

@@ -146,7 +146,7 @@ final class KeyRepair {
             } else {
                 log.warn(
                         "Shard {}: cannot delete the keys on {} whose latest writes were lost, so they may hold stale"
- + " values (keys affected: {}). Cause: {}",
+                                + " values (keys affected: {}). Cause: {}",
                         shard.name(),
                         link,
                         keys.size(),

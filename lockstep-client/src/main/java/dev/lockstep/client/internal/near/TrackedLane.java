@@ -1,5 +1,4 @@
 package dev.lockstep.client.internal.near;
-import dev.lockstep.topology.internal.Durations;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
@@ -17,6 +16,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.Durations;
 import io.lettuce.core.RedisCommandExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;

@@ -1,5 +1,4 @@
 package dev.lockstep.client.internal.path;
-import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.NotSentException;
@@ -12,6 +11,7 @@ import dev.lockstep.client.internal.runtime.Backoff;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.Durations;
 import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;

@@ -1,5 +1,4 @@
 package dev.lockstep.client.internal.replica;
-import dev.lockstep.topology.internal.Durations;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.ReplicaEvent;
@@ -16,6 +15,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
+import dev.lockstep.topology.internal.Durations;
 import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.protocol.CommandType;
 import java.util.Objects;

@@ -35,8 +35,8 @@ public final class PreferenceCheck {
         if (!replicas.isEmpty() && --remainingChecks == 0) {
             log.warn(
                     "No replica matches the configured preference, so reads go to any replica, such as {}. Check"
- + " preferReplicas (in Spring Boot: read-from or lockstep.prefer-replicas). Subnets and regexes"
- + " are matched against the replica's host, and zones against Valkey's availability-zone setting",
+                            + " preferReplicas (in Spring Boot: read-from or lockstep.prefer-replicas). Subnets and regexes"
+                            + " are matched against the replica's host, and zones against Valkey's availability-zone setting",
                     String.join(", ", replicas.stream().map(String::valueOf).toList()));
         }
     }

@@ -303,8 +303,8 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         if (roleChanged.add(server)) {
             log.warn(
                     "{} was executed on {}, the primary of shard {}. If this changes the server's role, your next"
- + " command may be routed to a different server. To change the primary safely, use"
- + " Lockstep.switchover() instead",
+                            + " command may be routed to a different server. To change the primary safely, use"
+                            + " Lockstep.switchover() instead",
                     call.name(),
                     server,
                     name());

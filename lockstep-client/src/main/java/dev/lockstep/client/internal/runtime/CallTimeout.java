@@ -1,7 +1,7 @@
 package dev.lockstep.client.internal.runtime;
-import dev.lockstep.topology.internal.Durations;
 
 import dev.lockstep.topology.FailoverTiming;
+import dev.lockstep.topology.internal.Durations;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;

@@ -1,5 +1,4 @@
 package dev.lockstep.drill.internal.client;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.FaultKind;
@@ -7,6 +6,7 @@ import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.Finding;
 import dev.lockstep.drill.Violation;
 import dev.lockstep.drill.internal.report.Formats;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;

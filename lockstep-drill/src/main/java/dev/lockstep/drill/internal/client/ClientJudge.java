@@ -1,5 +1,4 @@
 package dev.lockstep.drill.internal.client;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.ClientResult;
@@ -8,8 +7,8 @@ import dev.lockstep.drill.Figures;
 import dev.lockstep.drill.Finding;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.drill.internal.faults.FaultLoop;
-import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;

@@ -1,5 +1,4 @@
 package dev.lockstep.drill.internal.client;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.ClientResult;
@@ -8,6 +7,7 @@ import dev.lockstep.drill.Figures;
 import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.drill.internal.report.ResultTable;
 import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

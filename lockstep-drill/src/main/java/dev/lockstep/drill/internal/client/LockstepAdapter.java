@@ -147,7 +147,7 @@ final class LockstepAdapter implements ClientAdapter {
         return List.of(
                 timeout,
                 "every session is notified if a failover loses data that it has read or written; in a quarter of"
- + " the sessions, the next read also throws (OnRollback.FAIL)",
+                        + " the sessions, the next read also throws (OnRollback.FAIL)",
                 "to test session handover, sessions are periodically exported as a token and restored from it",
                 usesDurableWrites()
                         ? "2% of calls are writes that wait for all replicas, and 2% are writes that wait for one replica"

@@ -1,5 +1,4 @@
 package dev.lockstep.drill.internal.client;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.FaultWindow;
@@ -11,6 +10,7 @@ import dev.lockstep.drill.internal.faults.PrimaryChange;
 import dev.lockstep.drill.internal.faults.SlotPlacement;
 import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

@@ -179,8 +179,9 @@ final class CopyCutOver {
     private void disconnectWriterAndUnpause() throws InterruptedException {
         CopyWriter writer = source.writer();
         if (stopRequestedAtNanos.isDone() && !waiter.tryAwait(writer::hasPolled, EXIT_TIMEOUT)) {
-            verifier.markInconclusive("could not test the cut-over with a blocked client connected, because the source did not respond"
- + " to the drill's BRPOP and XREADGROUP calls");
+            verifier.markInconclusive(
+                    "could not test the cut-over with a blocked client connected, because the source did not respond"
+                            + " to the drill's BRPOP and XREADGROUP calls");
         }
         writer.abort();
         writer.close();

@@ -328,7 +328,8 @@ public final class CopyExecution implements AutoCloseable {
             // After a slot has moved to another member's shard, two members follow that shard, so the members' total
             // exceeds the shard count.
             if (lastState.shards() <= source.side().shards()) {
-                verifier.markInconclusive("no slot migration crossed from one sync process to another, so that case was not tested");
+                verifier.markInconclusive(
+                        "no slot migration crossed from one sync process to another, so that case was not tested");
             }
         }
     }

@@ -1,16 +1,15 @@
 package dev.lockstep.drill.internal.copy;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.CopyResult.Judged;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
 import dev.lockstep.drill.internal.faults.Waiter;
-import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TopologyException;
+import dev.lockstep.topology.internal.Plural;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,5 +1,4 @@
 package dev.lockstep.drill.internal.database;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.CacheResult;
 import dev.lockstep.drill.DatabaseFault;
@@ -15,6 +14,7 @@ import dev.lockstep.drill.internal.database.CacheUnderTest.Promise;
 import dev.lockstep.drill.internal.report.CallBuckets;
 import dev.lockstep.drill.internal.report.CallBuckets.Series;
 import dev.lockstep.drill.internal.report.Formats;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -183,7 +183,7 @@ final class CacheJudge {
         if (conditions.stuckWriters() > 0) {
             invalidReasons.add(Plural.of(conditions.stuckWriters(), "writer")
                     + " did not recover from a fault, while every baseline writer (without a cache) recovered and"
- + " completed " + WriterRecovery.TIMEOUT_TRANSACTIONS + " transactions");
+                    + " completed " + WriterRecovery.TIMEOUT_TRANSACTIONS + " transactions");
         }
         if (!invalidReasons.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, invalidReasons);

@@ -75,13 +75,13 @@ final class DatabaseWorkload {
                 READS_PER_SECOND + " reads per second per reader; 1 in 20 reads fetches up to " + BULK_READ_ROWS
                         + " rows at once",
                 "while one application process is partitioned from Redis, the other process stops writing, and"
- + " raises its read rate by a factor of " + READ_BURST_FACTOR + "",
+                        + " raises its read rate by a factor of " + READ_BURST_FACTOR + "",
                 "each writer runs " + TRANSACTIONS_PER_SECOND
                         + " transaction per second and keeps it open for up to 8 ms, or up to 150 ms in 5% of cases;"
                         + " 20% of transactions update several rows, 2% update " + LARGE_TRANSACTION_ROWS
                         + " rows, and 2% clear the whole cache",
                 "20% of commits are delayed by up to 8 ms; 4% lose their connection just before the commit, and"
- + " in 4% the writer crashes just after it",
+                        + " in 4% the writer crashes just after it",
                 "to simulate slow queries, the drill delays 1 in 20 cache misses by up to 30 ms, and 1 in "
                         + LOADS_PER_SLOW_LOAD
                         + " by 1.1 to 2 s",

@@ -89,7 +89,7 @@ final class LogFollowingAdapter extends ReadThroughAdapter {
         return plans.stream().anyMatch(plan -> plan.contains("(id=#key)"))
                 ? null
                 : "Cannot test automatic invalidation (follow=auto): no cache could work out from its SQL queries"
- + " which keys depend on which rows. Inferred rules: "
+                        + " which keys depend on which rows. Inferred rules: "
                         + (plans.isEmpty() ? "none" : String.join("; ", plans));
     }
 }

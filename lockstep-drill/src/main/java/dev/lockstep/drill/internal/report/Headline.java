@@ -1,5 +1,4 @@
 package dev.lockstep.drill.internal.report;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.drill.Anomaly;
 import dev.lockstep.drill.ClientResult;
@@ -7,6 +6,7 @@ import dev.lockstep.drill.DrillResult;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.Finding;
 import dev.lockstep.drill.Verdict;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.List;
 

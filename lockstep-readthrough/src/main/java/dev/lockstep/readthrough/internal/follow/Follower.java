@@ -241,8 +241,10 @@ final class Follower {
         // Commits the heartbeat, and returns the gate row as the follower's own connection reads it.
         ChangeLog.GateReply gateReply = changeLog.writeHeartbeat(token);
         if (!gateReply.server().equals(dependencies.gate().primaryServer())) {
-            throw new SQLException("The change log is being read from a different database server (" + gateReply.server() + ") than the one the cache uses; retrying. This is normal just after a database restart or"
- + " switchover. If it persists, check the URL in lockstep.follow.url or CachedDatabase.followAs");
+            throw new SQLException(
+                    "The change log is being read from a different database server (" + gateReply.server()
+                            + ") than the one the cache uses; retrying. This is normal just after a database restart or"
+                            + " switchover. If it persists, check the URL in lockstep.follow.url or CachedDatabase.followAs");
         }
         GateState gate = GateState.parse(GateTable.stripServerTag(gateReply.state()));
         Map<EpochKey, Long> redisTimesMillis = new HashMap<>();

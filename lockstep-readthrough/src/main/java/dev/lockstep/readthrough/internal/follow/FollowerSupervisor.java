@@ -184,13 +184,13 @@ public final class FollowerSupervisor {
         if (error != null) {
             log.warn(
                     "Automatic invalidation (follow=auto) cannot track some of the tables listed in {}, so values"
- + " read from them expire after a short TTL instead. {}",
+                            + " read from them expire after a short TTL instead. {}",
                     SettingNames.TABLES,
                     error);
         } else if (schema.relations().stream().allMatch(relation -> relation.table() == null)) {
             log.warn(
                     "Automatic invalidation (follow=auto) has no tables to track, so all cached values expire after"
- + " a short TTL instead. {}",
+                            + " a short TTL instead. {}",
                     SettingNames.TABLES_ADVICE);
         }
     }

@@ -222,9 +222,9 @@ public final class FollowerTokens implements Tokens {
             tokens.add(unproven);
             warnings.warnOnce(
                     "The cache '{}' has entries with a custom key prefix, such as a tenant ID. They may come from"
- + " another database schema, so they are not invalidated, and expire after a short TTL instead. To"
- + " invalidate them, include the schema in the cache's follow setting, as in public.product(id) or"
- + " tenant_*.product(id)",
+                            + " another database schema, so they are not invalidated, and expire after a short TTL instead. To"
+                            + " invalidate them, include the schema in the cache's follow setting, as in public.product(id) or"
+                            + " tenant_*.product(id)",
                     root);
         }
         return tokens;
@@ -236,8 +236,8 @@ public final class FollowerTokens implements Tokens {
             if (applies.test(rule)) {
                 warnings.warnOnce(
                         "The cache '{}' has keys with the prefix '{}' that cannot be matched to individual rows by the"
- + " invalidation rule {}. Any change to that table therefore evicts all of these keys, which"
- + " lowers the hit rate",
+                                + " invalidation rule {}. Any change to that table therefore evicts all of these keys, which"
+                                + " lowers the hit rate",
                         root,
                         prefix,
                         rule.text);

@@ -362,7 +362,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             if (nanoClock.getAsLong() - deadlineNanos > 0) {
                 throw new SQLTransientException(
                         "Timed out updating Lockstep's metadata table lockstep_gate, because an open transaction has"
- + " locked its row. Roll back your transaction and retry");
+                                + " locked its row. Roll back your transaction and retry");
             }
             LockSupport.parkNanos(FAST_POLL_NANOS); // others use the connection meanwhile
         }
@@ -427,9 +427,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         if (!next.equals(snapshot.state())
                 && conflictDetector.recordAndDetectConflict(snapshot.state(), next, shards)) {
             log.error("Another application caches this database in a different Redis deployment, so both caches may"
- + " return stale values. Point both applications at the same Redis. If they cache different rows,"
- + " you can instead give each its own Lockstep metadata tables (lockstep_gate, lockstep_lock) in a"
- + " separate schema");
+                    + " return stale values. Point both applications at the same Redis. If they cache different rows,"
+                    + " you can instead give each its own Lockstep metadata tables (lockstep_gate, lockstep_lock) in a"
+                    + " separate schema");
         }
         return leases.suspend(
                 leases.restore(next, leaseId -> snapshot.isLeaseSuspended(leaseId, nanoClock.getAsLong())));
@@ -529,7 +529,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             } catch (SQLException | RuntimeException e) {
                 log.debug(
                         "Cannot unregister this process's near caches at shutdown. Evictions in other processes will"
- + " keep waiting briefly for these near caches to expire",
+                                + " keep waiting briefly for these near caches to expire",
                         e); // until the cache is made again
             }
         }

@@ -107,8 +107,8 @@ public final class MultiSchemaGate implements Gate {
             }
             warnings.warnOnce(
                     "The cache '{}' is bypassed to avoid stale reads: it is shared with an application in the schema"
- + " {}, whose open transactions Lockstep cannot check. Cause: {} If that application has been"
- + " retired, delete the Redis key lockstep:cache:{}:schemas",
+                            + " {}, whose open transactions Lockstep cannot check. Cause: {} If that application has been"
+                            + " retired, delete the Redis key lockstep:cache:{}:schemas",
                     keyspace,
                     schema,
                     SqlErrors.oneLineMessage(e),
@@ -164,9 +164,9 @@ public final class MultiSchemaGate implements Gate {
         if (!otherSchemas.isEmpty()) {
             warnings.warnOnce(
                     "Several applications share the cache '{}', but have their Lockstep tables in different schemas:"
- + " {} and {}. They overwrite each other's entries and may read stale values. If they cache"
- + " different data, rename one of the caches. Otherwise, use one set of Lockstep tables, by"
- + " passing the same DataSource as the third argument of CachedDatabase.of",
+                            + " {} and {}. They overwrite each other's entries and may read stale values. If they cache"
+                            + " different data, rename one of the caches. Otherwise, use one set of Lockstep tables, by"
+                            + " passing the same DataSource as the third argument of CachedDatabase.of",
                     keyspace,
                     delegate.schema(),
                     otherSchemas);

@@ -178,8 +178,9 @@ record PostgresTables(
                 if (table.isRoot() && !(table.hasPrimaryKey() && table.identityIndexHas(columns))) {
                     result.problems.warn(
                             rule,
-                            "requires manual setup for each new partition of " + table.name() + ": set the partition's replica identity, and add it to the publication. Until then, cached"
- + " values are not invalidated, and expire after a short TTL instead");
+                            "requires manual setup for each new partition of " + table.name()
+                                    + ": set the partition's replica identity, and add it to the publication. Until then, cached"
+                                    + " values are not invalidated, and expire after a short TTL instead");
                 }
                 return;
             }

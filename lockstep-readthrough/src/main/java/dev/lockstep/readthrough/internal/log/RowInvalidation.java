@@ -20,7 +20,7 @@ record RowInvalidation(String cache, String ruleTable, RowNamer namer, String wi
                     ClearCause.NO_KEYS,
                     "a row changed in " + ruleTable
                             + ", and Lockstep cannot tell which cache key it belongs to (this happens with non-ASCII text in a"
- + " case-insensitive column, for example)");
+                            + " case-insensitive column, for example)");
         } else {
             buffer.addTable(cache, ruleTable);
             names.forEach(name -> buffer.addKey(cache, name));

@@ -65,7 +65,7 @@ final class RuleParser {
                 && (!rule.isPattern() || key.toString().equals("*"))) {
             throw new IllegalArgumentException("Invalid follow rule " + rule
                     + ": * in the column list stands for the text matched by a wildcard in the schema or table name,"
- + " and needs at least one column beside it, as in tenant_*.product(*, id)");
+                    + " and needs at least one column beside it, as in tenant_*.product(*, id)");
         }
         return rule;
     }

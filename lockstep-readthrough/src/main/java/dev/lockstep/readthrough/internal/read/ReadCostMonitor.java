@@ -39,7 +39,7 @@ final class ReadCostMonitor {
                 && bypass.recordRead(redisKey.key(), startNanos, nanoClock.getAsLong(), missed, loadNanos)) {
             warnings.warnOnce(
                     "Some keys of the cache '{}' miss so often that querying the database directly is faster, so"
- + " they temporarily bypass the cache. No action is needed",
+                            + " they temporarily bypass the cache. No action is needed",
                     keyspace);
         }
     }
@@ -77,7 +77,7 @@ final class ReadCostMonitor {
         if (spec.maxWaitNanos() > 0) {
             warnings.warnOnce(
                     "A read of the cache '{}' waited {} ms for another caller to load the value, and then ran the"
- + " query itself. If this happens often, speed up the query or raise CacheSpec.waitForOthers",
+                            + " query itself. If this happens often, speed up the query or raise CacheSpec.waitForOthers",
                     keyspace,
                     TimeUnit.NANOSECONDS.toMillis(spec.maxWaitNanos()));
         }

@@ -149,8 +149,8 @@ public final class ReplicaLoadHandler {
         replicaLoadCount.increment();
         warnings.warnOnce(
                 "A value for the cache '{}' was read from a database replica or a former primary, and was not"
- + " cached because it may be stale. To cache such values, route their queries to the primary. The"
- + " metric lockstep.readthrough.replica.answers counts these reads",
+                        + " cached because it may be stale. To cache such values, route their queries to the primary. The"
+                        + " metric lockstep.readthrough.replica.answers counts these reads",
                 cacheName);
     }
 }

@@ -327,8 +327,8 @@ public final class DatabaseCache implements Cache {
                 && group.shouldLog("store " + call.method())) {
             log.warn(
                     "A @CachePut value was not stored in the cache '{}', because the method ran no database query,"
- + " and caches configured by {} store only query results. If this cache holds other data, set"
- + " {}.database=none",
+                            + " and caches configured by {} store only query results. If this cache holds other data, set"
+                            + " {}.database=none",
                     name,
                     group.propertyPrefix(),
                     CacheNames.property("lockstep.cache", name));

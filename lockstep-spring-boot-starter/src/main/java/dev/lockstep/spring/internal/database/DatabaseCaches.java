@@ -313,7 +313,7 @@ public final class DatabaseCaches
                     if (failure != null) {
                         log.error(
                                 "Cannot clear old entries from the cache '{}' at startup, so they may be stale. Restart this"
- + " process to retry. Keep database=prepare on all instances until the cache has been cleared",
+                                        + " process to retry. Keep database=prepare on all instances until the cache has been cleared",
                                 name,
                                 failure);
                     }

@@ -24,8 +24,8 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
             if (group.shouldLog("put")) {
                 log.warn(
                         "Cache.put on the cache '{}' evicts the key instead of storing the value. This keeps the cache"
- + " consistent with the database. If your code uses put to fill the cache after a miss, set"
- + " {}.fill-on-put=true. If the values do not come from the database, set {}.database=none",
+                                + " consistent with the database. If your code uses put to fill the cache after a miss, set"
+                                + " {}.fill-on-put=true. If the values do not come from the database, set {}.database=none",
                         cache.getName(),
                         group.propertyPrefix(),
                         CacheNames.property("lockstep.cache", cache.getName()));
@@ -48,8 +48,8 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
                 if (group.shouldLog("put")) {
                     log.info(
                             "Cache.put on the cache '{}' evicted the key instead of storing the value. A value is stored"
- + " only if the same thread has just had a cache miss and queried the database, outside a"
- + " transaction. To store values from other sources too, set {}.fill-on-put=any-load",
+                                    + " only if the same thread has just had a cache miss and queried the database, outside a"
+                                    + " transaction. To store values from other sources too, set {}.fill-on-put=any-load",
                             cache.getName(),
                             group.propertyPrefix());
                 }

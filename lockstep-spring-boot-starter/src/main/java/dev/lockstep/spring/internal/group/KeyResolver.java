@@ -117,9 +117,9 @@ public final class KeyResolver {
         if (group.settings.rollout() && layout == KeyLayout.SHARED && prefix.equals(shared + ":")) {
             log.warn(
                     "With the prefix '{}', the database cache '{}' uses the same Redis keys as a plain Spring cache,"
- + " but a different value format. During a rolling deployment, old instances may overwrite its"
- + " entries or fail to read them. To avoid this, deploy to all instances with database=prepare or"
- + " rollout=true first, and then set {}.key-layout=separate",
+                            + " but a different value format. During a rolling deployment, old instances may overwrite its"
+                            + " entries or fail to read them. To avoid this, deploy to all instances with database=prepare or"
+                            + " rollout=true first, and then set {}.key-layout=separate",
                     prefix,
                     group.pattern,
                     group.propertyPrefix());

@@ -30,9 +30,9 @@ public final class UnstoredLoads {
     /** Why a loaded value was not stored. In the texts, {@code %s} stands for the prefix of the cache's properties. */
     public enum Reason {
         TRANSACTION("they were read in a transaction that may have seen uncommitted or outdated rows (for example,"
- + " its own writes or an older snapshot). Call the cached method before the transaction begins, or"
- + " annotate it with @Transactional(propagation = REQUIRES_NEW). The latter needs a connection"
- + " pool with at least 2 more connections than concurrent transactions, or it can deadlock"),
+                + " its own writes or an older snapshot). Call the cached method before the transaction begins, or"
+                + " annotate it with @Transactional(propagation = REQUIRES_NEW). The latter needs a connection"
+                + " pool with at least 2 more connections than concurrent transactions, or it can deadlock"),
         OLD_ENTITY(
                 "they may come from a JPA entity that the request or transaction had loaded before. Pass IDs instead"
                         + " of entities,"
@@ -44,10 +44,9 @@ public final class UnstoredLoads {
                 + " @Transactional method"),
         REPLICA("they may have been read from a database replica or a former primary. Route the method's queries to"
                 + " the primary"),
-        NESTED_CACHE(
-                "they were computed from a value in another cache, which may be stale. If the other cache holds"
- + " database rows, set lockstep.cache.NAME.database for it too. If not, move its @Cacheable method"
- + " to a bean that does not depend on the DataSource");
+        NESTED_CACHE("they were computed from a value in another cache, which may be stale. If the other cache holds"
+                + " database rows, set lockstep.cache.NAME.database for it too. If not, move its @Cacheable method"
+                + " to a bean that does not depend on the DataSource");
 
         private final String text;
 

@@ -162,7 +162,7 @@ public final class NestedCalls {
                 known.queries = true;
                 log.info(
                         "{}.{} bypasses its cache when called from another cached method, so that the caller does not"
- + " cache a stale database value. No action is needed",
+                                + " cache a stale database value. No action is needed",
                         getMethod().getDeclaringClass().getSimpleName(),
                         getMethod().getName());
             }

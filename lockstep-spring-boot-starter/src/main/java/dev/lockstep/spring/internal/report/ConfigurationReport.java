@@ -177,8 +177,8 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         if (type == LettuceConnectionFactory.class) {
             return FactoryStatus.bypassing(
                     "Spring did not post-process this bean: it was registered manually, comes from a FactoryBean, or"
- + " was created too early. Declare it with a @Bean method, and inject it into any"
- + " BeanFactoryPostProcessor through an ObjectProvider");
+                            + " was created too early. Declare it with a @Bean method, and inject it into any"
+                            + " BeanFactoryPostProcessor through an ObjectProvider");
         }
         boolean jedis = "jedis".equalsIgnoreCase(context.getEnvironment().getProperty("spring.data.redis.client-type"));
         return FactoryStatus.bypassing("It is a " + type.getName()

@@ -58,7 +58,7 @@ public final class UnboundProperties {
 
     private static final String NO_DATABASE_CACHE =
             "It applies only to caches backed by a SQL database, and none is configured. Set"
- + " lockstep.cache.NAME.database (put NAME in brackets if it contains a dot, colon or asterisk)";
+                    + " lockstep.cache.NAME.database (put NAME in brackets if it contains a dot, colon or asterisk)";
     private static final String NO_CACHING = "LockstepCacheAutoConfiguration is excluded";
 
     /** Groups that are bound only if their auto-configuration applies, with the reason why it did not. */

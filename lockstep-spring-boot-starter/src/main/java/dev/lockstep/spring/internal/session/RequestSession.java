@@ -197,8 +197,8 @@ public final class RequestSession {
         if (!LENGTH_WARNING_LOGGED.getAndSet(true)) {
             log.warn(
                     "The read-your-writes token would exceed {} characters, so it omits the largest Redis clusters."
- + " On those clusters, this user's reads go to the primaries instead of the replicas. Make sure"
- + " that the primaries can handle the load",
+                            + " On those clusters, this user's reads go to the primaries instead of the replicas. Make sure"
+                            + " that the primaries can handle the load",
                     TokenCodec.MAX_LENGTH);
         }
     }

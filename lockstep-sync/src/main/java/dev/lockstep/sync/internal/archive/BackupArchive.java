@@ -156,7 +156,8 @@ public final class BackupArchive implements AutoCloseable {
         if (days <= DEFAULT_RETENTION.toDays()) {
             return DEFAULT_RETENTION;
         }
-        warnings.accept("This backup has no saved retention period, and its restore points span " + days + " days. Defaulting to --keep " + (days + 1) + "d so that none are deleted");
+        warnings.accept("This backup has no saved retention period, and its restore points span " + days
+                + " days. Defaulting to --keep " + (days + 1) + "d so that none are deleted");
         return Duration.ofDays(days + 1);
     }
 

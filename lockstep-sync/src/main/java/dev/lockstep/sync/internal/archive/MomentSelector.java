@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.archive;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.sync.LossCandidate;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.Plural;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -360,18 +360,24 @@ public final class MomentSelector {
         }
         List<String> warnings = new ArrayList<>();
         if (incident.candidate() == LossCandidate.PEAK) {
-            warnings.add("This restore point was chosen by an older Lockstep version because it has the most keys, so it"
- + " may not be the last one before the data loss. The loss was detected at "
-                    + incident.time()
-                    + backup.findLastMoment((moment, runs) -> moment.time().isBefore(incident.time()))
-                            .filter(moment ->
-                                    moment.time().isAfter(chosen.last().time()))
-                            .map(moment -> ". The last restore point before that time has "
-                                    + RecordedIncident.formatCount(moment.keyCount()) + " keys; select it with --until "
-                                    + moment.time())
-                            .orElse(". The backup has no later restore point before that time"));
+            warnings.add(
+                    "This restore point was chosen by an older Lockstep version because it has the most keys, so it"
+                            + " may not be the last one before the data loss. The loss was detected at "
+                            + incident.time()
+                            + backup.findLastMoment(
+                                            (moment, runs) -> moment.time().isBefore(incident.time()))
+                                    .filter(moment ->
+                                            moment.time().isAfter(chosen.last().time()))
+                                    .map(moment -> ". The last restore point before that time has "
+                                            + RecordedIncident.formatCount(moment.keyCount())
+                                            + " keys; select it with --until "
+                                            + moment.time())
+                                    .orElse(". The backup has no later restore point before that time"));
         } else if (incident.candidate() != LossCandidate.LAST) {
-            warnings.add("The source lost keys, but it is unclear when the loss began. This is the " + incident.candidateLabel() + " of the restore points that may precede it, and has " + RecordedIncident.formatCount(chosen.last().keyCount()) + " keys. If you know when the loss began, pass that time to --until");
+            warnings.add("The source lost keys, but it is unclear when the loss began. This is the "
+                    + incident.candidateLabel() + " of the restore points that may precede it, and has "
+                    + RecordedIncident.formatCount(chosen.last().keyCount())
+                    + " keys. If you know when the loss began, pass that time to --until");
         }
         for (Timeline.Segment other : timeline.namedSegments()) {
             if (!other.equals(chosen)
@@ -457,7 +463,8 @@ public final class MomentSelector {
         List<String> warnings = new ArrayList<>(initialWarnings);
         if (!uncoveredSlots.isEmpty()) {
             warnings.add("No shard in this restore point covers slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
-                    + ". If these slots were assigned on the source, then " + file.path() + " is damaged, and their keys will not be restored");
+                    + ". If these slots were assigned on the source, then " + file.path()
+                    + " is damaged, and their keys will not be restored");
         }
         boolean isNamed = !file.name().isEmpty();
         // The second argument says whether the moment is exact. The empty list means that no salvage has left anything

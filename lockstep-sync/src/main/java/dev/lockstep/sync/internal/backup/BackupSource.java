@@ -85,8 +85,10 @@ public final class BackupSource implements AutoCloseable {
             throws IOException, RetryLaterException, InterruptedException {
         PsyncSupport psyncSupport = PsyncSupport.probe(source, shards(), options.psyncName);
         if (psyncSupport.verdict() == PsyncSupport.Verdict.REFUSED) {
-            throw new SyncException("A backup requires PSYNC, but " + psyncSupport.reason() + ". If this is a permission error, grant the user +psync and +replconf. If your provider does not"
- + " support replication, use lockstep sync to copy the data to your own server, and back up that server");
+            throw new SyncException(
+                    "A backup requires PSYNC, but " + psyncSupport.reason()
+                            + ". If this is a permission error, grant the user +psync and +replconf. If your provider does not"
+                            + " support replication, use lockstep sync to copy the data to your own server, and back up that server");
         }
         String clusterNodes = "";
         for (NodeAddress node : nodesToReplicate()) {

@@ -87,7 +87,7 @@ public final class BackupSupervisor {
                 .filter(time -> time.isAfter(startedAt.plusSeconds(1)))
                 .ifPresent(time -> options.listener.warning("The backup has restore points up to " + time
                         + ", which is in the future. Check the system clock. Restores still default to the most recently"
- + " recorded restore point"));
+                        + " recorded restore point"));
         Thread momentThread = new Thread(this::runMomentLoop, "lockstep-moments");
         Thread maintenanceThread = new Thread(this::runMaintenanceLoop, "lockstep-tidy");
         try (StalenessMonitor staleness = source.newStalenessMonitor(archive.folder())) {

@@ -57,7 +57,7 @@ final class FolderMaintenance {
                             + skew.abs().plusSeconds(30).toMinutes() + " minutes "
                             + (skew.isNegative() ? "behind" : "ahead of")
                             + " the source's. The timestamps of restore points may be wrong, but none will be deleted early."
- + " Synchronize the clocks with NTP");
+                            + " Synchronize the clocks with NTP");
         }
     }
 

@@ -396,8 +396,10 @@ final class IncidentTracker {
     /** Empty unless a larger loss is pinned in place of this one. */
     private static String expiryNote(BackupFolder backup, String name) throws IOException {
         return Retention.pinnedInsteadOf(reopen(backup), name)
-                .map(other -> ". This restore point expires after the --keep period: only one can be pinned, and '" + other + "' is already pinned for a larger loss. To pin the new one instead, run lockstep backup --release "
-                        + other)
+                .map(other ->
+                        ". This restore point expires after the --keep period: only one can be pinned, and '" + other
+                                + "' is already pinned for a larger loss. To pin the new one instead, run lockstep backup --release "
+                                + other)
                 .orElse("");
     }
 

@@ -124,9 +124,10 @@ final class StoppedCopyDetector implements AutoCloseable {
             return Optional.of(List.of());
         } catch (OperatorNeededException e) {
             if (!refused) {
-                events.accept("Cannot check whether the source is kept up to date by a lockstep sync job. If it is and that"
- + " job stops, the backup will go stale without a warning. Cause: "
-                        + e.getMessage());
+                events.accept(
+                        "Cannot check whether the source is kept up to date by a lockstep sync job. If it is and that"
+                                + " job stops, the backup will go stale without a warning. Cause: "
+                                + e.getMessage());
             }
             lastPollSucceeded = true;
             refused = true;

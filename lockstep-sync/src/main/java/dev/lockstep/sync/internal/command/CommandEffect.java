@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.command;
-import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.Plural;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;

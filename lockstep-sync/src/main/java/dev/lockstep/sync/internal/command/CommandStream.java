@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.command;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.StreamStopsException;
+import dev.lockstep.topology.internal.Plural;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -192,8 +192,8 @@ public final class CommandStream {
             throw new StreamStopsException(
                     "The replication stream contains an error reply at offset " + (bufferOffset + readIndex)
                             + "; expected a command. Some managed services reject external replicas this way. Start a new full"
- + " copy. If the error recurs, delete sync's progress keys (lockstep:ck:*) from the target, and"
- + " restart with --way key-by-key",
+                            + " copy. If the error recurs, delete sync's progress keys (lockstep:ck:*) from the target, and"
+                            + " restart with --way key-by-key",
                     bufferOffset + readIndex,
                     "an error reply; expected a command");
         }

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.command;
-import dev.lockstep.topology.internal.Plural;
 
 import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -156,7 +156,7 @@ public final class EffectDecision {
                 ? new CommandEffect.Unknown(canonical, reason)
                 : new CommandEffect.Refused(reason
                         + " to another database. To copy without PSYNC, delete sync's progress keys (lockstep:ck:*) from"
- + " the target, and restart with --way key-by-key");
+                        + " the target, and restart with --way key-by-key");
     }
 
     private static ReplicatedCommand requireKnown(RespCommand canonical) {

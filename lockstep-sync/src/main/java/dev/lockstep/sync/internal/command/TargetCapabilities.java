@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.command;
-import dev.lockstep.topology.internal.Plural;
 
+import dev.lockstep.topology.internal.Plural;
 import java.util.Set;
 
 /**

@@ -331,9 +331,10 @@ public final class CutOverRequestSender implements AutoCloseable {
         }
         CutOver reported = result.cutOver();
         if (age.compareTo(reported.held()) >= 0) {
-            return status.withFailure("The cut-over completed " + age.toSeconds() + " s ago, but its write pause has since expired, so the source may have accepted new writes."
- + " Switch the application only if lockstep verify finds no differences. Otherwise, restart sync"
- + " and follow its instructions");
+            return status.withFailure("The cut-over completed " + age.toSeconds()
+                    + " s ago, but its write pause has since expired, so the source may have accepted new writes."
+                    + " Switch the application only if lockstep verify finds no differences. Otherwise, restart sync"
+                    + " and follow its instructions");
         }
         CutOver adjusted = new CutOver(
                 reported.done(), reported.paused().plus(age), reported.held().minus(age));
@@ -347,8 +348,8 @@ public final class CutOverRequestSender implements AutoCloseable {
                         + " did not accept the cut-over request within "
                         + ACCEPT_TIMEOUT.toSeconds()
                         + " s. Nothing has changed. Check that sync is running, is the same Lockstep version, and was"
- + " started without --cut-over or --until-caught-up. If sync is embedded in an application, call"
- + " Sync.acceptOrders there";
+                        + " started without --cut-over or --until-caught-up. If sync is embedded in an application, call"
+                        + " Sync.acceptOrders there";
     }
 
     private String missingStatusMessage() throws RetryLaterException, InterruptedException {
@@ -358,7 +359,7 @@ public final class CutOverRequestSender implements AutoCloseable {
                 + " target. Do not switch the application. "
                 + (isMarked
                         ? "Sync had already compared source and target and stopped copying, but the source may have"
- + " accepted writes since. Restart sync and follow its instructions"
+                                + " accepted writes since. Restart sync and follow its instructions"
                         : "The source accepts writes again. Retry the cut-over when sync is running");
     }
 

@@ -410,7 +410,7 @@ public final class RunningCopy implements AutoCloseable {
         } catch (RetryLaterException | OperatorNeededException e) {
             LOG.warn(
                     "Cannot mark the sync as finished on the target: {}. If you back up the target, that backup will"
- + " be reported as stale",
+                            + " be reported as stale",
                     e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -83,7 +83,7 @@ final class SlotAssigner {
             return records;
         }
         LOG.warn("Starting a new full copy of all source shards. Sync cannot resume, because both the number of"
- + " sync processes (--member) and the source's slot layout have changed");
+                + " sync processes (--member) and the source's slot layout have changed");
         store.deleteAllShardRecords();
         return List.of();
     }

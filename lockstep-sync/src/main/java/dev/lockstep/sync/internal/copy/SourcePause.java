@@ -444,7 +444,7 @@ final class SourcePause implements AutoCloseable {
                     + String.join(
                             ", ", stillPaused.stream().map(Object::toString).toList())
                     + ". The server is unresponsive, or another client may have paused it too. Sync's write pause"
- + " expires automatically within " + longestPauseMillis / 1_000
+                    + " expires automatically within " + longestPauseMillis / 1_000
                     + " s.");
         }
         return interrupted;

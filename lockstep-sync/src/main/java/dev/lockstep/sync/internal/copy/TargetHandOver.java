@@ -88,7 +88,8 @@ final class TargetHandOver implements AutoCloseable {
             withRetries(1, primaries -> ReplicaWait.create(primaries, context).await());
         } catch (RetryLaterException e) {
             throw new SyncException(
-                    "The cut-over was aborted, because the target could still lose the latest writes in a failover: " + e.getMessage() + ". The source accepts writes again; retry the cut-over",
+                    "The cut-over was aborted, because the target could still lose the latest writes in a failover: "
+                            + e.getMessage() + ". The source accepts writes again; retry the cut-over",
                     e);
         }
     }

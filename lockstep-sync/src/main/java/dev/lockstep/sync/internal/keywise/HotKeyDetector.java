@@ -52,7 +52,7 @@ final class HotKeyDetector {
         return String.format(
                 Locale.ROOT,
                 "The %s is %s: each read blocks the source for %,.1f ms. Sync limits these reads to protect the"
- + " source, so large keys on this primary lag by about %,.1f s. %s",
+                        + " source, so large keys on this primary lag by about %,.1f s. %s",
                 key,
                 isCause ? "large and changes often" : "one of many large keys that change often",
                 workNanos / 1e6,

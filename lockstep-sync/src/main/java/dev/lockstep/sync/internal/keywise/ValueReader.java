@@ -258,7 +258,7 @@ final class ValueReader {
             if (refusedOptionalCommands.add(summary.name())) {
                 LOG.warn(
                         "The source rejected {}: {}. Sync continues, but puts extra load on the source, because it may"
- + " have to re-read all streams and HyperLogLogs. To avoid this, grant the source user +xinfo +getrange",
+                                + " have to re-read all streams and HyperLogLogs. To avoid this, grant the source user +xinfo +getrange",
                         summary.name(),
                         failure.text());
             }

@@ -58,8 +58,8 @@ final class FunctionLibraryLoader {
             if (!librariesToLoad.isEmpty() && context.selection().isAll()) {
                 throw new OperatorNeededException("The files contain the function libraries " + names(librariesToLoad)
                         + ", but the target does not support functions. Use Redis 7.0 or later as the target."
- + " Alternatively, add any key filter, such as --exclude 'lockstep:*': a filtered load skips the"
- + " libraries");
+                        + " Alternatively, add any key filter, such as --exclude 'lockstep:*': a filtered load skips the"
+                        + " libraries");
             } else if (!librariesToLoad.isEmpty()) {
                 warn("Skipping the function libraries in the files, because the target does not support functions."
                         + " They require Redis 7.0 or later");

@@ -1,5 +1,4 @@
 package dev.lockstep.sync.internal.load;
-import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
@@ -11,6 +10,7 @@ import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.sink.TargetKeyScan;
 import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;

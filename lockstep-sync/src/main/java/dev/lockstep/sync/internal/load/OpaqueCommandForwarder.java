@@ -1,5 +1,4 @@
 package dev.lockstep.sync.internal.load;
-import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
@@ -15,6 +14,7 @@ import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.internal.KeySlot;
+import dev.lockstep.topology.internal.Plural;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
@@ -132,7 +132,7 @@ final class OpaqueCommandForwarder {
     private static OperatorNeededException stagingUnsupported(RespCommand args) {
         return new OperatorNeededException(args.name()
                 + " cannot be replayed, because keys have temporary names during this load. Load the files into a"
- + " spare server, and then load that server's RDB snapshot into the target");
+                + " spare server, and then load that server's RDB snapshot into the target");
     }
 
     private List<byte[]> requireKeys(RespCommand args) throws RetryLaterException, InterruptedException {

@@ -140,9 +140,10 @@ final class TargetLoader {
         }
         if (!result.isComplete()) {
             context.warnings()
-                    .accept("The Java heap is too small to track all keys in the files. The load will be slower and use more"
- + " memory on the target, and a dry run may not list all skipped keys. Increase the heap, for"
- + " example with JDK_JAVA_OPTIONS=-Xmx8g");
+                    .accept(
+                            "The Java heap is too small to track all keys in the files. The load will be slower and use more"
+                                    + " memory on the target, and a dry run may not list all skipped keys. Increase the heap, for"
+                                    + " example with JDK_JAVA_OPTIONS=-Xmx8g");
         }
         flushDetector.recordBaseline(primaries);
         result.readTarget(primaries, keptKeys, progress);

@@ -41,7 +41,8 @@ final class UnfinishedLoadMarker {
      */
     void checkForKeep() {
         String problem = "An earlier load has not finished (started "
-                + String.valueOf(earlierMarker).replaceFirst(" of ", ", selection: ") + "). The keys that it wrote may have stale values and placeholder TTLs of thousands of years";
+                + String.valueOf(earlierMarker).replaceFirst(" of ", ", selection: ")
+                + "). The keys that it wrote may have stale values and placeholder TTLs of thousands of years";
         String deleteCommand = "DEL '" + key + "' on the target";
         if (earlierLoadSelected(KeySelection.ALL) || earlierLoadSelected(context.selection())) {
             throw new OperatorNeededException(problem

@@ -39,7 +39,7 @@ public record CopyMethod(Kind kind, String refusal) {
 
     private static final String KEYWISE_GUARANTEE =
             "In this mode, write order and transaction atomicity are not preserved, so the target is"
- + " consistent only after writes stop";
+                    + " consistent only after writes stop";
 
     /**
      * Chooses the method.
@@ -94,13 +94,16 @@ public record CopyMethod(Kind kind, String refusal) {
                 new Finding(
                         Weight.FAILS,
                         "This sync was started with PSYNC and cannot be resumed key by key",
-                        "Omit --way to resume with PSYNC. To start over key by key, delete sync's progress keys (prefix '" + metadataKeys.prefix() + "') from the target");
+                        "Omit --way to resume with PSYNC. To start over key by key, delete sync's progress keys (prefix '"
+                                + metadataKeys.prefix() + "') from the target");
             case PSYNC_REVOKED ->
                 new Finding(
                         Weight.FAILS,
                         "This sync was started with PSYNC, which the source now rejects (" + refusal + ")",
-                        "Allow PSYNC again to resume. To start over key by key, delete sync's progress keys (prefix '" + metadataKeys.prefix() + "') from the target. A key-by-key copy does not preserve the order of writes or the atomicity of"
- + " transactions");
+                        "Allow PSYNC again to resume. To start over key by key, delete sync's progress keys (prefix '"
+                                + metadataKeys.prefix()
+                                + "') from the target. A key-by-key copy does not preserve the order of writes or the atomicity of"
+                                + " transactions");
             case WRONG_PSYNC_NAME ->
                 new Finding(
                         Weight.FAILS,

@@ -66,7 +66,7 @@ final class KeywiseChecks {
                     "Source server " + server.address() + " evicts keys (maxmemory-policy "
                             + server.text("maxmemory_policy")
                             + "). Before Redis 8.4 and Valkey 9, sync's reads update the LRU and LFU statistics, so the server"
- + " may evict different keys than usual",
+                            + " may evict different keys than usual",
                     "Give the server enough memory to avoid evictions during the copy"));
         }
         return findings;

@@ -1,5 +1,4 @@
 package dev.lockstep.sync.internal.preflight;
-import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
@@ -16,6 +15,7 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.source.ValueSizeLimit;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,5 +1,4 @@
 package dev.lockstep.sync.internal.preflight;
-import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.source.SourceChecks.mib;
 
@@ -10,6 +9,7 @@ import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RestoreEncoding;
 import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;

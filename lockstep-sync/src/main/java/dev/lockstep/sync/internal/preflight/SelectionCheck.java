@@ -34,6 +34,6 @@ public final class SelectionCheck {
                         + ", but a copy of " + requested
                         + " was requested. When resuming, the only change allowed is adding --exclude patterns",
                 "Restart with the same databases and patterns. To start a new full copy instead, delete sync's"
- + " progress keys (prefix '" + requested.metadataKeys().prefix() + "') from the target");
+                        + " progress keys (prefix '" + requested.metadataKeys().prefix() + "') from the target");
     }
 }

@@ -1,5 +1,4 @@
 package dev.lockstep.sync.internal.preflight;
-import dev.lockstep.topology.internal.Plural;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
@@ -22,6 +21,7 @@ import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Keyspace;
+import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -259,9 +259,7 @@ final class ValueCompatibilityCheck {
         List<Finding> findings = new ArrayList<>(refusals);
         if (refusedCount > MAX_REPORTED_KEYS) {
             findings.add(new Finding(
-                    Weight.FAILS,
-                    Plural.of(refusedCount - MAX_REPORTED_KEYS, "more key") + " cannot be copied",
-                    ""));
+                    Weight.FAILS, Plural.of(refusedCount - MAX_REPORTED_KEYS, "more key") + " cannot be copied", ""));
         }
         firstKeyByWarning.forEach((warning, key) ->
                 findings.add(new Finding(Weight.WARNING, warning + ". This affects, for example, the " + key, "")));

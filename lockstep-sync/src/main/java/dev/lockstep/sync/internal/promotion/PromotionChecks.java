@@ -55,8 +55,8 @@ final class PromotionChecks {
         return processes.silentProcesses().stream()
                 .map(process -> "The " + process
                         + " is still syncing to the target and has not confirmed that the source is down, so the source"
- + " may still be accepting writes. The process may be too old, busy or not configured to respond."
- + " Stop that process, or add --ignore-live-source to skip this check")
+                        + " may still be accepting writes. The process may be too old, busy or not configured to respond."
+                        + " Stop that process, or add --ignore-live-source to skip this check")
                 .toList();
     }
 
@@ -90,8 +90,8 @@ final class PromotionChecks {
         if (!selection.toString().equals(KeySelection.ALL.toString())) {
             warnings.add("The target was synced with key filters or mappings (" + selection
                     + "). Use the same options with 'lockstep verify'. Warning: syncing back to the original source"
- + " would delete its other keys, unless you select only the copied keys and reverse each mapping"
- + " (a=b becomes b=a)");
+                    + " would delete its other keys, unless you select only the copied keys and reverse each mapping"
+                    + " (a=b becomes b=a)");
         }
         target.shardsWithSlots().stream()
                 .flatMap(shard -> shard.replicas().stream())

@@ -232,7 +232,7 @@ final class CatchUp implements StreamApplier.Inspector {
         }
         LOG.warn(
                 "Source shard {} has stopped sending data. Restored the original TTLs on the target, which sync"
- + " temporarily extends while it catches up",
+                        + " temporarily extends while it catches up",
                 session.shardNumber());
     }
 

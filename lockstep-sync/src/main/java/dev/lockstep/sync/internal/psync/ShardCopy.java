@@ -308,8 +308,8 @@ final class ShardCopy extends CopyThread {
         // While another copy fills the source, each of its large values may cause a full copy here.
         if (!suspectKeys.hasUpstreamValue() && ++consecutiveDivergences > MAX_DIVERGENCES) {
             throw new OperatorNeededException(
-                    "Source shard " + shardNumber + " has diverged from the target again after " + MAX_DIVERGENCES + " full copies: " + reason
-                            + ". Check whether another client writes to the target");
+                    "Source shard " + shardNumber + " has diverged from the target again after " + MAX_DIVERGENCES
+                            + " full copies: " + reason + ". Check whether another client writes to the target");
         }
         LOG.warn("Starting a new full copy of source shard {}: {}", shardNumber, reason);
     }

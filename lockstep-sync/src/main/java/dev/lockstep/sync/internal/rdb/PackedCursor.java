@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
-import dev.lockstep.topology.internal.Plural;
 
+import dev.lockstep.topology.internal.Plural;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 

@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.rdb;
-import dev.lockstep.topology.internal.Plural;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.topology.internal.Plural;
 import dev.lockstep.topology.internal.ServerVersion;
 import org.jspecify.annotations.Nullable;
 

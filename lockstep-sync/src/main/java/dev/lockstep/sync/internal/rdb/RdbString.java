@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
-import dev.lockstep.topology.internal.Plural;
 
+import dev.lockstep.topology.internal.Plural;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -129,8 +129,8 @@ public final class RdbString {
             }
         }
         length = 0;
-        throw new RdbDamageException("a compressed string does not decompress to its declared length of "
-                + Plural.of(plainLength, "byte"));
+        throw new RdbDamageException(
+                "a compressed string does not decompress to its declared length of " + Plural.of(plainLength, "byte"));
     }
 
     private void reserve(int bytes) {

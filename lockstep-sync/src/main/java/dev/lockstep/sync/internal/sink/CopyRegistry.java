@@ -99,7 +99,8 @@ public final class CopyRegistry {
                 if (example != null) {
                     return "The sync '" + metadataKeys.name() + "' could write the same keys as the sync '" + name
                             + "', which copies " + other + ". For example, " + example
-                            + ". Keep their keys apart with a prefix (--map-prefix '=" + metadataKeys.name() + ":'), separate databases (--map-database) or filters (--include, --exclude). If '" + name
+                            + ". Keep their keys apart with a prefix (--map-prefix '=" + metadataKeys.name()
+                            + ":'), separate databases (--map-database) or filters (--include, --exclude). If '" + name
                             + "' is no longer used, " + removalAdvice(Set.of(name));
                 }
             }

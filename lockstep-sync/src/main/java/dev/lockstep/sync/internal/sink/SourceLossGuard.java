@@ -168,9 +168,9 @@ public final class SourceLossGuard {
         throw new SourceLostDataException(String.format(
                 Locale.ROOT,
                 "The source %s has lost its data after %s. Syncing would delete %,d of the %,d keys that the"
- + " target holds for the shard, so nothing was changed. To keep those keys, switch the application"
- + " to the target, or restore the source first. To make the target match the source, restart sync"
- + " with --accept-loss",
+                        + " target holds for the shard, so nothing was changed. To keep those keys, switch the application"
+                        + " to the target, or restore the source first. To make the target match the source, restart sync"
+                        + " with --accept-loss",
                 primaryIn(lossEntry),
                 restartDescription,
                 keys.missingAtSource(),

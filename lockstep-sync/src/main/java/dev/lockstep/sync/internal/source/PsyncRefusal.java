@@ -27,8 +27,8 @@ final class PsyncRefusal {
 
     static String legacySyncReply(NodeAddress node) {
         return node + " treated PSYNC as the legacy SYNC command and sent no replication offset, so Lockstep cannot"
- + " replicate from it. Redis does this when PSYNC has been renamed. Restore the command's original"
- + " name, or omit --psync-command to copy key by key";
+                + " replicate from it. Redis does this when PSYNC has been renamed. Restore the command's original"
+                + " name, or omit --psync-command to copy key by key";
     }
 
     /**

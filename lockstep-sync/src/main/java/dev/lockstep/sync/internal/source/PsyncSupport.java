@@ -104,7 +104,9 @@ public record PsyncSupport(Verdict verdict, String reason) {
         private PsyncSupport attempt() throws RetryLaterException, InterruptedException {
             PsyncSupport support = probeCommands();
             return hidesReplicationId()
-                    ? new PsyncSupport(Verdict.REFUSED, node + " reports no replication ID in INFO, so it does not support replicas")
+                    ? new PsyncSupport(
+                            Verdict.REFUSED,
+                            node + " reports no replication ID in INFO, so it does not support replicas")
                     : support;
         }
 

@@ -227,7 +227,10 @@ public final class DeploymentSelector {
                             ? "switching back to the previous deployment at " + selected.addresses
                                     + ", which is reachable again. That deployment is missing the writes made"
                                     + " since Lockstep switched away from it"
-                            : "switching to a different deployment at " + selected.addresses + ", because all servers of the current one have been replaced or unreachable for " + SILENCE.toSeconds() + " s. If this is not intended, correct the URI and restart this process");
+                            : "switching to a different deployment at " + selected.addresses
+                                    + ", because all servers of the current one have been replaced or unreachable for "
+                                    + SILENCE.toSeconds()
+                                    + " s. If this is not intended, correct the URI and restart this process");
             formerIds = knownIds;
         }
         knownIds = new HashSet<>();

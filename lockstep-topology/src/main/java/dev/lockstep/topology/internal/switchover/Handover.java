@@ -255,8 +255,9 @@ final class Handover {
     /** Drops the CLIENT UNPAUSE undo step, because any write that the old primary accepted now would be lost. */
     private SwitchoverException abortKeepingWritesPaused(String reason) {
         undo.discardLast();
-        return SwitchoverErrors.leftChanged(
-                "The switchover did not complete: " + reason + ". The sentinels will finish the failover. To prevent data loss, writes on the old primary " + oldPrimary + " stay paused for up to " + WRITE_PAUSE.toSeconds() + " s");
+        return SwitchoverErrors.leftChanged("The switchover did not complete: " + reason
+                + ". The sentinels will finish the failover. To prevent data loss, writes on the old primary "
+                + oldPrimary + " stay paused for up to " + WRITE_PAUSE.toSeconds() + " s");
     }
 
     private void cancelFailover() {
@@ -331,8 +332,9 @@ final class Handover {
             RewriteRisk.assess(oldPrimary)
                     .ifPresentOrElse(
                             risk -> context.warn("Skipped CONFIG REWRITE on the old primary " + group.primary()
-                                    + ". After a rewrite, " + risk + ". Add a replicaof line for the new primary to its configuration file. Without that line, the"
- + " server comes back from a restart as a primary"),
+                                    + ". After a rewrite, " + risk
+                                    + ". Add a replicaof line for the new primary to its configuration file. Without that line, the"
+                                    + " server comes back from a restart as a primary"),
                             () -> oldPrimary.execute("CONFIG", "REWRITE"));
         } catch (RedisException e) {
             LOG.info(

@@ -294,7 +294,7 @@ final class SentinelSwitchover {
                             .ifPresent(risk -> context.warn("The sentinels will run CONFIG REWRITE on " + replica
                                     + ", as in any failover. After a rewrite, " + risk
                                     + ". Before you restart that server, remove the duplicate declarations that the rewrite adds to"
- + " its main configuration file"));
+                                    + " its main configuration file"));
                 }
             } catch (RedisException e) {
                 LOG.info("Cannot determine whether CONFIG REWRITE is safe on {}: {}", replica, e.getMessage());

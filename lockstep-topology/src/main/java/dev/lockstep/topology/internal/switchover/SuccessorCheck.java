@@ -65,7 +65,7 @@ final class SuccessorCheck {
             throw SwitchoverErrors.refused(
                     String.join("; ", objections)
                             + ". To proceed anyway, add --accept-differences (in Java: acceptDifferences). For a permanent"
- + " fix, see lockstep doctor. To fix this until the next restart, run these commands",
+                            + " fix, see lockstep doctor. To fix this until the next restart, run these commands",
                     fixCommands);
         }
     }
