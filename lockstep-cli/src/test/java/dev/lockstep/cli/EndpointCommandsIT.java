@@ -103,7 +103,7 @@ class EndpointCommandsIT {
     void eachServiceIsUpAndSaysWhatItLacks(EndpointKind kind) {
         try (LocalEndpoint endpoint = LocalEndpoint.like(kind).start(servers.primary())) {
             for (String out : List.of(calm("status", endpoint), calm("doctor", endpoint))) {
-                assertThat(out).contains("Lockstep cannot provide");
+                assertThat(out).contains("Some Lockstep features are unavailable");
                 assertThat(out.contains("does not report replication details")).isEqualTo(!WITH_HISTORY.contains(kind));
             }
         }

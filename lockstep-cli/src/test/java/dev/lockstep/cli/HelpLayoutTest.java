@@ -61,6 +61,16 @@ class HelpLayoutTest {
                         "\nCommon options:\n      --from=URI", "\nKey selection:\n", "\nGeneral options:\n");
     }
 
+    @ParameterizedTest
+    @MethodSource("commands")
+    void noOptionDescriptionWrapsInsideAWord(String name) {
+        String help = Run.of(name, "--help").out().replaceAll("\\s+", " ");
+        assertThat(command(name).getCommandSpec().options())
+                .filteredOn(option -> !option.hidden())
+                .flatMap(option -> List.of(option.description()))
+                .allSatisfy(description -> assertThat(help).contains(String.valueOf(description)));
+    }
+
     @Test
     void aLongPathDoesNotBreakAnExample() {
         String path = "/home/someone/projects/with/a/long/path/to/the/checkout/lockstep";

@@ -182,8 +182,8 @@ final class ClientRuntime {
         return primary == null
                 ? null
                 : "primary " + primary
-                        + " may have been replaced in a failover: for longer than down-after-milliseconds, its role could"
-                        + " not be confirmed by a majority of the sentinels or by all replicas";
+                        + " may have been replaced in a failover: its role has been unconfirmed for longer than"
+                        + " down-after-milliseconds. Confirmation requires a majority of the sentinels or all replicas";
     }
 
     private synchronized void logIsolation() {

@@ -34,7 +34,7 @@ public final class Durability {
     public static Durability replicas(int n) {
         if (n < 1) {
             throw new IllegalArgumentException("The number of replicas must be at least 1, but was " + n
-                    + ". To wait for no replica, use Durability.none()");
+                    + ". To skip waiting for replicas, use Durability.none()");
         }
         return new Durability(n, null);
     }

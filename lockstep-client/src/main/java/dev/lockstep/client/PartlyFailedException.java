@@ -28,7 +28,7 @@ public final class PartlyFailedException extends RedisException {
     private static String formatMessage(String command, int parts, List<Failure> failures) {
         return command + " was split across cluster slots or shards, and " + failures.size() + " of " + parts
                 + (parts == 1 ? " part" : " parts") + " failed"
-                + (failures.size() < parts ? ". The remaining parts were executed" : "") + ". Failed for "
+                + (failures.size() < parts ? ". The remaining parts were executed" : "") + ". The command failed for "
                 + failures.stream()
                         .limit(3)
                         .map(failure -> failure.about() + ": " + failure.why().getMessage())

@@ -151,8 +151,8 @@ public final class View<K, V> {
     public Exclusive<K, V> exclusive() {
         if (!core.routes.actsAsOneServer()) {
             throw new UnsupportedOperationException(
-                    "An exclusive connection to a Redis Cluster is limited to one hash slot. Call exclusive(key)"
-                            + " to select the slot, and give the keys that you use on it a common hash tag");
+                    "An exclusive connection to a Redis Cluster is limited to one hash slot. Call exclusive(key) to"
+                            + " select the slot, and use a common hash tag for all keys used on the connection");
         }
         // -1: the connection is not tied to a hash slot.
         return new Exclusive<>(core, codec, policy, () -> -1);

@@ -179,7 +179,7 @@ class ClusterCommandsIT {
         assertThat(scanned).isEqualTo(manyKeys(100).keySet());
         assertThatThrownBy(() -> cache.primary().sync().scan(ScanCursor.of("deadbeef-17")))
                 .isInstanceOf(NotSentException.class)
-                .hasMessageContaining("belongs to no shard of this cluster");
+                .hasMessageContaining("does not belong to any shard in this cluster");
 
         String sha = cache.primary().sync().scriptLoad("return redis.call('get', KEYS[1])");
         assertThat(cache.primary().sync().scriptExists(sha)).containsExactly(true);

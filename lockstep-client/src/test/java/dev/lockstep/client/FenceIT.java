@@ -109,7 +109,7 @@ class FenceIT {
 
             assertThatThrownBy(() -> unanswered.get(15, TimeUnit.SECONDS))
                     .hasCauseInstanceOf(OutcomeUnknownException.class)
-                    .hasMessageContaining("the server does not allow CLIENT KILL of the old connection");
+                    .hasMessageContaining("the server does not allow closing the old connection with CLIENT KILL");
             deliver(held);
         }
     }

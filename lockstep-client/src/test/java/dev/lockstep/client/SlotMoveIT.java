@@ -372,7 +372,7 @@ class SlotMoveIT {
                     .isTrue();
             assertThatThrownBy(() -> connection.sync().set("order", "2"))
                     .isInstanceOf(NotSentException.class)
-                    .hasMessageContaining("its slot is not served by");
+                    .hasMessageContaining("its slot is not currently served by");
         }
         try (Exclusive<String, String> connection = cache.exclusive("order")) {
             connection.sync().set("order", "3");

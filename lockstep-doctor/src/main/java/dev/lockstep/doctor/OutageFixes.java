@@ -138,7 +138,7 @@ final class OutageFixes {
         FixText fix = primary.node().cause() == ProblemCause.TIMEOUT
                 ? FixText.of(Message.of("doctor.outage.stalled", primary.where()))
                 : new FixText();
-        fix.add(Message.of("doctor.outage.restart", primary.where())).add(describeCandidate(best));
+        fix.add(describeCandidate(best));
         return failoverSentinel.isPresent()
                 ? fix.addOptIn(Message.of("doctor.outage.force"), failoverCommand(facts, failoverSentinel.get()))
                 : fix.addOptIn(

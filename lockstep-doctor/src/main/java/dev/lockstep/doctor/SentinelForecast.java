@@ -69,7 +69,13 @@ final class SentinelForecast {
             return Optional.of(FailoverForecast.impossible(Message.of("doctor.failover.sentinel.no-replica")));
         }
         if (sentinels.stream().noneMatch(sentinel -> sentinel.quorumError().isEmpty())) {
-            return Optional.of(FailoverForecast.impossible(Message.of("doctor.failover.sentinel.no-quorum")));
+            return Optional.of(FailoverForecast.impossible(
+                    facts.electorate().silent() > 0
+                            ? Message.of("doctor.failover.sentinel.no-quorum")
+                            : Message.of("doctor.failover.sentinel.no-quorum-all-up")));
+        }
+        if (lacksVotes(facts, quorum)) {
+            return Optional.of(FailoverForecast.impossible(Message.of("doctor.failover.sentinel.no-votes")));
         }
         long detectionMillis = sentinels.stream()
                 .mapToLong(SentinelForecast::millisUntilDown)
@@ -93,6 +99,13 @@ final class SentinelForecast {
         return FailoverForecast.withoutCandidate(shard)
                 .or(() -> Optional.of(FailoverForecast.overdue(
                         lateMillis, Message.of("doctor.failover.sentinel.retry", retrySeconds))));
+    }
+
+    /** CKQUORUM also counts sentinels that reject vote requests. One of them can still lead the failover, with its own vote. */
+    private static boolean lacksVotes(ObservedFacts facts, long quorum) {
+        int nonVoting = facts.trials().nonVotingSentinels().size();
+        int known = facts.electorate().known();
+        return nonVoting > 0 && known - nonVoting + 1 < Math.max(quorum, known / 2 + 1);
     }
 
     /** Unlike a cluster, sentinels promote a replica that has not synced since it started. */

@@ -236,6 +236,21 @@ final class SentinelRules {
                     Message.of("doctor.few-sentinels.risk"),
                     Message.of("doctor.few-sentinels.fix"));
         }
+        // Run IDs, since a sentinel may have several addresses. Only a note, since it is briefly true after SENTINEL
+        // RESET.
+        long running = facts.sentinels().stream()
+                .map(sentinel -> sentinel.info().text("run_id"))
+                .filter(runId -> !runId.isEmpty())
+                .distinct()
+                .count();
+        int known = facts.electorate().known();
+        if (known < running) {
+            reporter.note(
+                    Location.SENTINELS,
+                    Message.of("doctor.few-sentinels.known", running, known),
+                    Message.of("doctor.few-sentinels.known.risk"),
+                    Message.of("doctor.sentinels.undiscovered"));
+        }
     }
 
     private static void settingsDiffer(ObservedFacts facts, Reporter reporter) {

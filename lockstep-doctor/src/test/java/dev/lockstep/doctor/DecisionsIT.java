@@ -92,7 +92,7 @@ class DecisionsIT extends InEachSetUp {
 
             assertThat(cure)
                     .containsSubsequence("To keep 127.0.0.1:" + primary.port(), "To keep 127.0.0.1:" + rival.port());
-            assertThat(cure).contains("choose one to keep", "and lose 2 keys on", "and lose 1 key on");
+            assertThat(cure).contains("choose one to keep", "and discard 2 keys on", "and discard 1 key on");
             assertThat(Stream.of(primary, rival).map(server -> server.command("DBSIZE")))
                     .containsExactly(1L, 2L);
             try (Stream<Path> files = Files.list(folder)) {
@@ -291,7 +291,7 @@ class DecisionsIT extends InEachSetUp {
 
             String cure = awaitFinding(translated, "wrong-role").cure();
 
-            assertThat(cure).contains("The URI translates addresses");
+            assertThat(cure).contains("The URI uses address translation");
             assertThat(cure.lines().filter(line -> line.contains("redis-cli")))
                     .isNotEmpty()
                     .allMatch(line -> line.startsWith("# "));

@@ -31,6 +31,7 @@ final class Given {
     private final RedisCli cli;
     private final List<Server> replicas = new ArrayList<>();
     private final List<Sentinel> sentinels = new ArrayList<>();
+    private final Map<NodeAddress, String> nonVoting = new HashMap<>();
     private final Map<String, SlotTable> maps = new HashMap<>();
     private List<SlotRange> slots = List.of(SlotRange.ALL);
     private final Set<NodeAddress> open = new HashSet<>();
@@ -216,7 +217,20 @@ final class Given {
         QueryStatus answers = problem == null
                 ? new QueryStatus(where, Map.of())
                 : QueryStatus.allFailed(where, Message.verbatim(problem));
-        sentinels.add(new Sentinel(view, primaryNamed, cli, answers, Fields.NONE, fields(usual, group), noQuorum));
+        sentinels.add(new Sentinel(
+                view,
+                primaryNamed,
+                cli,
+                answers,
+                new Fields(Map.of("run_id", "run-" + address.port())),
+                fields(usual, group),
+                noQuorum));
+        return this;
+    }
+
+    /** The first sentinels reject vote requests. */
+    Given nonVoting(int count) {
+        sentinels.subList(0, count).forEach(sentinel -> nonVoting.put(sentinel.address(), "default"));
         return this;
     }
 
@@ -237,7 +251,7 @@ final class Given {
                 Electorate.of(sentinels.stream().map(Sentinel::view).toList()),
                 List.of(),
                 SlotAnomalies.of(maps),
-                new TrialResults(Map.of(), open, Map.of(), List.of(), Set.of(), Set.of(), null),
+                new TrialResults(Map.of(), open, nonVoting, List.of(), Set.of(), Set.of(), null),
                 Map.of(),
                 false);
     }

@@ -77,7 +77,7 @@ class PasteTest {
                 .filteredOn(line -> line.contains("redis-cli") && line.contains("REWRITE"))
                 .containsExactly(cure.get(cure.size() - 1))
                 .allMatch(line -> ShellText.isDecision(line) && line.startsWith("# eval until "));
-        assertThat(cure.get(cure.size() - 2)).contains("10.0.0.2:6379", "requirepass", "fails to restart");
+        assertThat(cure.get(cure.size() - 2)).contains("10.0.0.2:6379", "requirepass", "would fail to restart");
     }
 
     @Test

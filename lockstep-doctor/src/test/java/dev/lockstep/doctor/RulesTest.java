@@ -64,6 +64,25 @@ class RulesTest {
     }
 
     @Test
+    void snapshots_without_an_aof_are_a_note() {
+        Fields defaults = settings("save", "3600 1", "appendonly", "no");
+        Given given = Given.group().replica(info(), defaults).primary(info(), defaults);
+
+        assertThat(given.findings()).isEmpty();
+        assertThat(given.cure("stale-restart")).startsWith("Enable the AOF").contains("CONFIG SET appendonly yes");
+    }
+
+    @Test
+    void sentinels_that_know_too_few_peers_are_a_note() {
+        Given given = Given.group().replica(info(), settings()).primary(info(), settings());
+        for (int i = 0; i < 3; i++) {
+            given.sentinel("", "10.0.0.1", "master", null, 1);
+        }
+
+        assertThat(given.cure("few-sentinels")).contains("SENTINEL MYID");
+    }
+
+    @Test
     void buffers_are_held_against_what_is_written() {
         Fields small = settings(
                 "repl-backlog-size",

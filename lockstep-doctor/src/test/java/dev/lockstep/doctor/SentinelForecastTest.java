@@ -49,6 +49,16 @@ class SentinelForecastTest {
     }
 
     @Test
+    void aFailoverIsImpossibleIfTooFewSentinelsMayVote() {
+        String flags = "master,disconnected";
+
+        assertThat(sentinels(outage(), "", flags).nonVoting(2).cure("no-primary"))
+                .startsWith("Wait. ");
+        assertThat(sentinels(outage(), "", flags).nonVoting(3).cure("no-primary"))
+                .startsWith("Automatic failover is not possible: too few sentinels are allowed to vote");
+    }
+
+    @Test
     void aFailoverIsLateByTheTimeSinceTheQuorumAgreed() {
         String flags = "s_down,o_down,master,failover_in_progress";
         assertWaits(
@@ -93,8 +103,7 @@ class SentinelForecastTest {
                         .cure("nobody-may-take-over")
                         .lines())
                 .contains("# " + command)
-                .anyMatch(line ->
-                        line.startsWith("Set replica-priority to 100. Not while the primary is considered down"))
+                .anyMatch(line -> line.startsWith("Set replica-priority to 100. The primary is considered down"))
                 .noneMatch(ShellText::isCommand);
     }
 
@@ -108,7 +117,7 @@ class SentinelForecastTest {
         assertThat(fix.lines().findFirst())
                 .get()
                 .asString()
-                .contains("Start the missing sentinels", "safe only if it uses the AOF");
+                .contains("the sentinels have no quorum", "only if it has the AOF enabled");
         assertThat(fix).contains("has not synced since it started, and has only 0 keys");
     }
 
@@ -151,7 +160,7 @@ class SentinelForecastTest {
         assertThat(after.cure("replica-down").lines().findFirst())
                 .get()
                 .asString()
-                .contains("copy the replica's data files first");
+                .contains("back up the replica's data files first");
     }
 
     @Test
@@ -187,7 +196,7 @@ class SentinelForecastTest {
         Given given = sentinels(outage(), "", "master", "last-ping-sent", "0", "last-ok-ping-reply", "400");
 
         assertThat(given.cure("no-primary"))
-                .startsWith("The sentinels have not agreed on a failure")
+                .startsWith("The sentinels have not agreed that the primary is down")
                 .doesNotContain("redis-cli");
         assertThat(given.found()).noneMatch(Finding::awaitsFailover);
     }

@@ -24,8 +24,9 @@ public final class CopyReport {
             "VALID: sync caught up, the cut-over succeeded, and the target is identical to the source."
                     + " INVALID: one of these checks failed, or sync exited with an error; see the evidence below."
                     + " UNKNOWN: a fault could not be injected, or a check was inconclusive. The target is compared"
-                    + " with the source twice, by lockstep verify and by an independent checker. It is also checked"
-                    + " against the acknowledged writes, unless a fault may have made the source lose some.";
+                    + " with the source twice, by lockstep verify and by an independent checker. The target is also"
+                    + " checked against the acknowledged writes, unless the source may have lost some of them during a"
+                    + " fault.";
 
     private static final String REPRODUCIBILITY_NOTE =
             "The seed determines the network latencies, the fault schedule and every write. Server and process"

@@ -186,10 +186,10 @@ public record DatabaseResult(
         }
         table.addStatistic(
                 "extra writer recovery time vs. no cache",
-                "How much longer writers took to recover from a database fault than writers without a cache, in"
-                        + " the worst case. The target is 2 s on an idle machine; missing it does not affect the verdict."
-                        + " A writer has recovered once it has completed two transactions and no longer stalls."
-                        + " Overlapping faults count only if the target was missed.",
+                "Worst-case extra time that writers took to recover from a database fault, compared with writers"
+                        + " that use no cache. The target is 2 s on an idle machine; missing it does not affect the"
+                        + " verdict. A writer has recovered once it has completed two transactions and no longer stalls."
+                        + " Recovery from overlapping faults is included only if it took longer than the target.",
                 this::formatMaxRecoveryDelay);
         table.addCount(
                 "  transactions still failing after 2 s",

@@ -69,7 +69,7 @@ public final class LocalDeployment implements AutoCloseable {
         try (Stream<Path> entries = Files.list(folder)) {
             if (entries.findAny().isPresent()) {
                 throw new LocalRedisException("Directory " + folder
-                        + " is not empty. Use a new or empty one: data of an earlier run is never reused.");
+                        + " is not empty. Use a new or empty one: data from an earlier run is never reused.");
             }
         } catch (IOException e) {
             throw new LocalRedisException("Cannot use " + folder + " as the deployment directory: " + e, e);

@@ -113,8 +113,8 @@ record ServerBinary(Path path, String version) {
         try {
             if (PosixFilePermissions.toString(Files.getPosixFilePermissions(path))
                     .contains("x")) {
-                return " cannot be executed: its file system is mounted noexec, or this user lacks the permission."
-                        + " Copy it to a directory that allows execution.";
+                return " cannot be executed: its file system is mounted noexec, or this user lacks execute permission."
+                        + " Copy the binary to a directory that allows execution.";
             }
         } catch (IOException e) {
             return " is not executable: " + e.getMessage();

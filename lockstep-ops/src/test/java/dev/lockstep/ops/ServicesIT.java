@@ -125,7 +125,7 @@ class ServicesIT {
             second.destroy();
             await().atMost(BOUND).until(() -> !second.isAlive());
             assertThat(second.exitValue()).isZero();
-            assertThat(folder.resolve("second.log")).content().contains("the next run resumes there");
+            assertThat(folder.resolve("second.log")).content().contains("The next run resumes from there");
         }
     }
 }

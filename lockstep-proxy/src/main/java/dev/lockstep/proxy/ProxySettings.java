@@ -40,7 +40,7 @@ public final class ProxySettings {
         }
         if (deployment.database() != 0) {
             throw new IllegalArgumentException("The URI specifies database " + deployment.database()
-                    + ", but the proxy does not select a database. Remove it from the URI, and set the database in"
+                    + ", but the proxy does not select a database. Remove the database from the URI, and set it in"
                     + " each client");
         }
         this.deployment = deployment;

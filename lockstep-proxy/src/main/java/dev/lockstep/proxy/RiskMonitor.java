@@ -138,8 +138,8 @@ final class RiskMonitor {
             return null;
         }
         return "The primary " + primary
-                + " appears to be isolated and may have been replaced: its role cannot be confirmed by a majority"
-                + " of the sentinels or by all replicas. Check the network and the sentinels"
+                + " appears to be isolated and may have been replaced: neither a majority of the sentinels nor the"
+                + " full set of replicas can confirm its role. Check the network and the sentinels"
                 + (watcher.deployment().holdWhenIsolated()
                         ? ""
                         : ". Writes may be lost in the meantime. To make clients wait instead, add holdWhenIsolated=yes"

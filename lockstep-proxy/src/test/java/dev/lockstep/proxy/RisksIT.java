@@ -115,7 +115,7 @@ class RisksIT {
             assertThat(proxy.risks()).contains(ProxyRisk.SENTINELS);
 
             replicas.forEach(LocalServer::kill);
-            log.await("is isolated", "holdWhenIsolated=yes");
+            log.await("appears to be isolated", "holdWhenIsolated=yes");
             until(() -> proxy.risks().equals(Set.of(ProxyRisk.SENTINELS, ProxyRisk.ISOLATION)));
         }
     }

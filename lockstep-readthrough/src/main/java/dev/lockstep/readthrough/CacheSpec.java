@@ -271,7 +271,7 @@ public final class CacheSpec<V> {
             throw new IllegalArgumentException(
                     "Invalidation from the database change log (follow=" + followSpec.describeRules()
                             + ") requires the consistency level 'never-older', but this cache uses '" + agreement.id()
-                            + "'. At that level, evictions lost in a Redis failover would go undetected");
+                            + "'. At the cache's current level, evictions lost in a Redis failover would go undetected");
         }
         if (times.refreshAhead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
             throw new IllegalArgumentException("refreshAhead (" + Durations.format(times.refreshAhead)

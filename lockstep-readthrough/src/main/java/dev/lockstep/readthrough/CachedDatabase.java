@@ -184,8 +184,8 @@ public final class CachedDatabase implements AutoCloseable {
             throw new DatabaseException("Cannot create a cache with the consistency level never-older on this Redis"
                     + " endpoint. "
                     + Promise.describe(Map.of(Promise.DATABASE_CACHE, reason))
-                    + " Use an endpoint that reports its replication state, or the level 'soon-equal', which allows"
-                    + " briefly stale reads.");
+                    + " Use an endpoint that reports its replication state, or switch to the 'soon-equal' level, which"
+                    + " allows briefly stale reads.");
         }
         redisAccepted = true;
     }

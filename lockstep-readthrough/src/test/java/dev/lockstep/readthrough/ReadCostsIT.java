@@ -45,7 +45,7 @@ class ReadCostsIT {
                 .until(() -> {
                     Pod.commit(writer, prices, 1, price.incrementAndGet());
                     assertThat(prices.get(1)).isEqualTo(price.get());
-                    return pod.log.lines().stream().anyMatch(line -> line.startsWith("A key of the cache 'busy'"))
+                    return pod.log.lines().stream().anyMatch(line -> line.startsWith("Some keys of the cache 'busy'"))
                             && pod.redis.primary().sync().get("busy:1") == null;
                 });
 

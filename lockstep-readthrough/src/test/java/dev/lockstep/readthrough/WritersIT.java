@@ -155,7 +155,7 @@ class WritersIT {
         prices.changed(List.of(1));
         prices.changed(List.of(2));
         assertThat(pod.log.lines())
-                .filteredOn(line -> line.startsWith("changed() was called on the cache 'mistaken'"))
+                .filteredOn(line -> line.startsWith("The cache 'mistaken' may serve stale values, because changed()"))
                 .hasSize(1);
 
         if (database.kind == Dialect.POSTGRESQL) {

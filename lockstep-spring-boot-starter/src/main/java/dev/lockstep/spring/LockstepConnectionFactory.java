@@ -151,7 +151,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     private LettuceConnectionFactory clusterFactory() {
         if (deployment.database() != 0 && lockstep.isCluster()) {
             throw new InvalidDataAccessApiUsageException(
-                    "Cross-slot commands and commands to single cluster nodes are not supported on database "
+                    "Cross-slot commands and commands to individual cluster nodes are not supported on database "
                             + deployment.database()
                             + ". Put the keys of the command into one slot with a hash tag, or use database 0");
         }

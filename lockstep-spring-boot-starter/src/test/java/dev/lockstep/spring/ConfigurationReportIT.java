@@ -75,7 +75,7 @@ class ConfigurationReportIT {
                     assertThat(log)
                             .contains(
                                     "cache prices: near cache; never-older",
-                                    "only with a database cache",
+                                    "only to caches backed by a SQL database",
                                     "uses Lockstep, redis://")
                             .containsPattern("WARN.*Lockstep configuration")
                             .doesNotContain("s3cret");

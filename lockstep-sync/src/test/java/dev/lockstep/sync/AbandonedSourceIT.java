@@ -79,7 +79,7 @@ class AbandonedSourceIT {
 
     private void abandonAndFlush(Sync sync) throws InterruptedException {
         failOverAndRestart();
-        writeToFormerUntil(() -> sync.progress().toString().contains(former.port() + " is still a primary"));
+        writeToFormerUntil(() -> sync.progress().toString().contains(former.port() + " are not being copied"));
         assertThat(sync.awaitInStep(Duration.ofMillis(200))).isFalse();
         promoted.command("DEL", "order:0");
         await().atMost(BOUND).until(() -> Copies.count(target, "order:") == 99);

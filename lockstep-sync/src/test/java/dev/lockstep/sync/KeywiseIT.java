@@ -150,7 +150,10 @@ class KeywiseIT {
                 assertThat(source.primary().calls("scan")).isEqualTo(scans);
                 Copies.awaitInStep(sync, BOUND);
             }
-            assertThat(warnings).singleElement().asString().contains("unknown command", "the source once writes stop");
+            assertThat(warnings)
+                    .singleElement()
+                    .asString()
+                    .contains("unknown command", "consistent only after writes stop");
         }
     }
 
@@ -439,7 +442,7 @@ class KeywiseIT {
                 LocalDeployment target = LocalRedis.standalone().start();
                 Sync sync = between(source, target).psyncCommand("xk7hush").start()) {
             assertThatThrownBy(() -> sync.awaitInStep(BOUND))
-                    .hasMessageContaining("Remove --psync-command")
+                    .hasMessageContaining("omit --psync-command")
                     .hasMessageNotContaining("xk7");
         }
     }

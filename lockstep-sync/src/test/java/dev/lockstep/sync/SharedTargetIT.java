@@ -187,7 +187,7 @@ class SharedTargetIT {
                         .command("EVAL", "redis.call('SELECT', 1) return redis.call('GET', KEYS[1])", "1", part))
                 .hasToString("of the last");
         assertThatThrownBy(() -> named("back", middle, first).start().close())
-                .hasMessageContaining("the source's keys that begin with lockstep:ck:a:.");
+                .hasMessageContaining("(prefix lockstep:ck:a:) from the source");
     }
 
     @Test

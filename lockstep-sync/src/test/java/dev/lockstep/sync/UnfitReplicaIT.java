@@ -157,7 +157,7 @@ class UnfitReplicaIT {
                     return sync.progress().lanes().get(0).isHindered();
                 });
 
-                Copies.awaitTrouble(sync, BOUND, ":" + former.port() + " is still a primary");
+                Copies.awaitTrouble(sync, BOUND, ":" + former.port() + " are not being copied");
                 assertThat(sync.progress().isInStep()).isFalse();
                 former.command("REPLICAOF", replica.host(), "" + replica.port());
                 await().atMost(BOUND).until(() -> sync.progress().isInStep());

@@ -22,8 +22,9 @@ public record Tls(
 
     public Tls {
         if (certFile != null && keyFile == null) {
-            throw new IllegalArgumentException("A client certificate requires a private key, but only certFile is set;"
-                    + " set keyFile too, or only keyFile if that file contains both");
+            throw new IllegalArgumentException(
+                    "A client certificate requires a private key, but only certFile is set; set keyFile too. If one"
+                            + " file contains both the certificate and the key, set only keyFile");
         }
     }
 

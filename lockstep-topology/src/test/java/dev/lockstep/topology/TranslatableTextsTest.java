@@ -37,9 +37,10 @@ class TranslatableTextsTest {
                 1, List.of(), Map.of(Promise.NEAR_CACHE, reason, Promise.REPLICA_READS, reason), Set.of());
 
         assertThat(Promise.describe(topology.unkeptPromises()))
-                .isEqualTo("Because the endpoint does not support RESP3, Lockstep cannot provide:"
-                        + " reads from replicas; near cache hits. See docs/guarantees.md.");
+                .isEqualTo(
+                        "Some Lockstep features are unavailable because the endpoint does not support RESP3. Affected:"
+                                + " reads from replicas; near caching. See docs/guarantees.md.");
         assertThat(Promise.describeMessage(topology.unkeptPromiseMessages()).format(Locale.CHINESE))
-                .isEqualTo("由于端点不支持 RESP3，Lockstep 无法提供：从副本读取；近端缓存命中。见 docs/guarantees.md。");
+                .isEqualTo("由于端点不支持 RESP3，Lockstep 无法提供：从副本读取；近端缓存。见 docs/guarantees.md。");
     }
 }

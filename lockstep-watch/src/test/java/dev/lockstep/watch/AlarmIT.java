@@ -45,7 +45,7 @@ class AlarmIT {
                     .asString()
                     .contains(
                             "failover at",
-                            ":" + servers.primary().port() + ", replacing",
+                            ":" + servers.primary().port() + " was promoted to primary after",
                             ":" + former.port(),
                             "The outage lasted");
             assertThat(plain.all("/finding/code")).containsOnlyOnce("failover");

@@ -88,9 +88,8 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--release",
             paramLabel = "NAME",
-            description =
-                    "Unpin a restore point and exit. The backup automatically pins the last restore point before a"
-                            + " major data loss, which exempts it from --keep.",
+            description = "Unpin a restore point and exit. The last restore point before a major data loss is pinned"
+                    + " automatically. Pinned restore points are exempt from --keep.",
             order = 6)
     private @Nullable String momentToRelease;
 

@@ -91,8 +91,9 @@ public final class CutOverCommand implements Callable<Integer> {
             names = "--quiet-for",
             paramLabel = "TIME",
             description =
-                    "If you stop the writers yourself (see --no-pause), how long the source must be free of writes"
-                            + " before the cut-over continues. Default: 1.5s, or longer for a source with infrequent writes.",
+                    "How long the source must receive no writes before the cut-over continues. Applies when you stop"
+                            + " the writers yourself (see --no-pause). Default: 1.5s, or longer for a source with infrequent"
+                            + " writes.",
             order = 4)
     private Duration quietPeriod = Duration.ZERO;
 
@@ -132,7 +133,9 @@ public final class CutOverCommand implements Callable<Integer> {
 
     @Mixin
     private final CommonOptions common = CommonOptions.withJson(
-            30, "Print one JSON object when the writers must stop, and one with the result. Progress goes to stderr.");
+            30,
+            "Print a JSON object when it is time to stop the writers, and another with the result. Progress"
+                    + " goes to stderr.");
 
     /** The JSON message that tells a script to stop the application's writers. */
     record StopWritersNotice(int schemaVersion, boolean stopTheWriters) {}

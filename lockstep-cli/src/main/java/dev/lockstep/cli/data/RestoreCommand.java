@@ -30,10 +30,9 @@ import picocli.CommandLine.Parameters;
         name = "restore",
         description = {
             "Restores a backup to a point in time.",
-            "Writes to a running deployment (--to) or to data directories for new servers (--into)."
-                    + " The target can have a different topology and number of shards than the source. All"
-                    + " files are verified before the target is modified. The backup can keep running"
-                    + " meanwhile."
+            "Restores to a running deployment (--to) or to data directories for new servers (--into). The"
+                    + " target can have a different topology and number of shards than the source. All files are"
+                    + " verified before the target is modified. The backup can keep running meanwhile."
         },
         footer = {
             "",

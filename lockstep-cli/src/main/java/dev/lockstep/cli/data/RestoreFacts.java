@@ -67,8 +67,8 @@ record RestoreFacts(
         String when = time + " (Unix time " + BigDecimal.valueOf(epochMillis, 3) + ")";
         if (!leftOut.isEmpty()) {
             leftOut.forEach(part -> output.line("Skipped: " + part + "."));
-            output.line("Partial restore: shards were restored as far as possible and may be at"
-                    + " different points in time. The most recent shard is at " + when + ".");
+            output.line("Partial restore: shards were restored as far as possible and may be at different points in"
+                    + " time. The most up-to-date shard was restored to " + when + ".");
         } else if (load != null && !load.damage().isEmpty()) {
             output.line("Partial restore: corrupt data was skipped. Restore point: " + when + ".");
         } else {

@@ -52,9 +52,8 @@ import picocli.CommandLine.Option;
             "Source and target can have different topologies, such as a single server and a Redis"
                     + " Cluster. Keys that exist only in the target are deleted. Nothing else may write to"
                     + " the target, except other syncs with --copy-name.",
-            "Runs until Ctrl-C. After a stop or a crash, run the same command again: it resumes and"
-                    + " applies no write twice. To complete a migration, leave it running and use the"
-                    + " cut-over command.",
+            "Runs until Ctrl-C. After a stop or a crash, run the same command again: sync resumes without"
+                    + " applying any write twice. To complete a migration, leave it running and use the cut-over command.",
             "With --from file:PATH, loads files once and exits. PATH is a dump.rdb, an"
                     + " appendonlydir, an appendonly.aof, or a directory that contains them. Separate several"
                     + " paths with commas."
@@ -132,9 +131,9 @@ public final class SyncCommand implements Callable<Integer> {
             paramLabel = "WHAT",
             description =
                     "What to do if the target already has keys: replace (delete those that are not in the source),"
-                            + " fail (refuse to start), wipe (first empty the target) or keep (add only the missing keys;"
-                            + " files only). Default: fail for files, otherwise replace. An empty source never empties the"
-                            + " target unless you set this option.",
+                            + " fail (refuse to start), wipe (first empty the target) or keep (when loading files, add only"
+                            + " the missing keys). Default: fail when loading files, otherwise replace. An empty source never"
+                            + " empties the target unless you set this option.",
             order = 10)
     private Existing existing = Existing.REPLACE;
 
@@ -165,8 +164,8 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--pin-target",
-            description = "Remember which deployment is the target, and refuse to restart if --to later points to a"
-                    + " different one that contains keys. Recommended if sync is restarted automatically.",
+            description = "Remember the target, and refuse to restart if --to later points to a different, non-empty"
+                    + " deployment. Recommended if sync is restarted automatically.",
             order = 15)
     private boolean pinTarget;
 
@@ -207,8 +206,8 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--salvage",
-            description = "With --from file:PATH, load each server's files up to the first corrupt data and skip the"
-                    + " rest. By default, nothing is loaded if a file is corrupt.",
+            description = "With --from file:PATH, load each server's files up to the first point of corruption and skip"
+                    + " the rest. By default, nothing is loaded if a file is corrupt.",
             order = 18)
     private boolean salvage;
 
@@ -245,8 +244,8 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--writes-stopped",
-            description = "With --cut-over, do not pause the source, because you have already stopped all writers. Use"
-                    + " this if the source rejects CLIENT PAUSE. The cut-over fails if a client is still writing.",
+            description = "With --cut-over, do not pause the source. You must stop all writers first. Use this if the"
+                    + " source rejects CLIENT PAUSE. The cut-over fails if a client is still writing.",
             order = 23)
     private boolean writesStopped;
 
@@ -401,8 +400,9 @@ public final class SyncCommand implements Callable<Integer> {
                     service.stopComparing();
                 }
                 if (cutOverResult.isPresent() && serviceOptions.isLogEnabled()) {
-                    log.info("Cut-over complete; sync has ended. To protect the application's new writes, sync will"
-                            + " refuse to overwrite this target if it is started again");
+                    log.info(
+                            "Cut-over complete; sync has ended. To protect the application's new writes, any later run of"
+                                    + " sync will refuse to overwrite this target");
                     return ExitCode.OK;
                 }
                 if (untilCaughtUp && !cutOver && !output.isJson()) {

@@ -90,8 +90,8 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(
             names = "--max-age",
             paramLabel = "TIME",
-            description = "Exit with 3 unless the latest restore point is usable and newer than TIME, and the backed-up"
-                    + " server is still in use. Earlier gaps in the backup are ignored.",
+            description = "Exit with 3 if there is no restore point newer than TIME, the latest one is unusable, or the"
+                    + " backed-up server is no longer in use. Earlier gaps in the backup are ignored.",
             order = 2)
     private @Nullable Duration maxAge;
 
@@ -119,8 +119,8 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(
             names = "--patience",
             paramLabel = "TIME",
-            description = "How long to recheck a differing key before reporting it. Recommended: 5 times the maximum"
-                    + " replication lag. Default: 10s.",
+            description = "How long to keep rechecking a key that differs before reporting it. Recommended: 5 times the"
+                    + " maximum replication lag. Default: 10s.",
             order = 7)
     private @Nullable Duration settleTimeout;
 

@@ -87,7 +87,8 @@ record VerifyFacts(
                     + " verify reports EQUAL for every subset.");
         }
         if (noKeyChosen) {
-            output.line("No key in the source or target" + (member == null ? "" : " that is assigned to this --member")
+            output.line("No key in the source or target"
+                    + (member == null ? "" : " (within the subset assigned to this --member)")
                     + " matches the patterns. Check --include and --exclude.");
         }
         print(output, "DIFFERENCE", differences, differing);

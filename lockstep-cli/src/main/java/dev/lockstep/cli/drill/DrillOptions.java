@@ -66,7 +66,7 @@ final class DrillOptions {
             names = "--endpoint",
             paramLabel = "MODEL",
             description = "Endpoint to simulate with --topology endpoint: elasticache, azure, envoy, plain or service"
-                    + " (Kubernetes). An unknown name prints the full list. Default: elasticache.",
+                    + " (Kubernetes). Pass an unknown name to list all endpoint types. Default: elasticache.",
             order = 1)
     private @Nullable String endpoint;
 
@@ -95,9 +95,10 @@ final class DrillOptions {
     @Option(
             names = "--without-psync",
             paramLabel = "HOW",
-            description = "With --workload sync, disable PSYNC on the source, and test how sync detects changes without"
-                    + " it: tracking (CLIENT TRACKING), events (keyspace notifications) or none (repeated full scans)."
-                    + " The faults are fixed, and the default rate is 2000 writes per second.",
+            description =
+                    "With --workload sync, test sync with PSYNC disabled on the source. The value selects how"
+                            + " changes are detected: tracking (CLIENT TRACKING), events (keyspace notifications) or none"
+                            + " (repeated full scans). The set of faults is fixed, and the default rate is 2000 writes per second.",
             order = 11)
     private @Nullable String withoutPsync;
 
@@ -123,9 +124,10 @@ final class DrillOptions {
     @Option(
             names = "--faults",
             paramLabel = "LIST",
-            description = "Comma-separated faults to inject. Pass an unknown name to list them. The default depends on"
-                    + " --workload: all faults for client, slot migrations and primary faults for database, and the"
-                    + " set 'usual' for sync. Atomic and cancelled slot migrations are never included by default.",
+            description = "Comma-separated faults to inject. Pass an unknown name to list the available faults. The"
+                    + " default depends on --workload: client (all faults), database (slot migrations and faults on"
+                    + " the primary), sync (the set named 'usual'). Atomic and cancelled slot migrations are never"
+                    + " included by default.",
             order = 3)
     private @Nullable String faults;
 

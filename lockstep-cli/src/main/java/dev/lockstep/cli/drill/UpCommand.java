@@ -22,8 +22,8 @@ import picocli.CommandLine.Parameters;
         name = "up",
         description = {
             "Runs real Redis servers on 127.0.0.1 until you press Ctrl-C.",
-            "The first line of output is their URI. When the command exits for any reason, the servers are stopped."
-                    + " Their files are deleted unless --dir is set."
+            "The first line of output is the URI for connecting to the servers. When the command exits for"
+                    + " any reason, the servers are stopped. Their files are deleted unless --dir is set."
         },
         footer = {
             "",

@@ -37,8 +37,8 @@ final class AcceptOption {
     @Option(
             names = "--accept",
             paramLabel = "[NAME=]CODE",
-            description = "Acknowledge a known finding, so that it is listed as accepted and otherwise ignored."
-                    + " The code can be followed by 'at SERVER' and 'until DATE'. Can be repeated.",
+            description = "Acknowledge a known finding by its code. The finding is listed as accepted but otherwise"
+                    + " ignored. The code can be followed by 'at SERVER' and 'until DATE'. Can be repeated.",
             order = 20)
     private List<String> texts = new ArrayList<>();
 

@@ -15,7 +15,7 @@ final class AlarmOptions {
             paramLabel = "FORM=URL",
             description = "Send alarms to a service. FORM is the payload format: slack, dingtalk, feishu, wecom,"
                     + " pagerduty, alertmanager or json. To keep the URL secret, pass it as file:PATH or env:NAME."
-                    + " Append ',secret=file:PATH' to add a signing secret or integration key, or ',header=file:PATH'"
+                    + " Append ,secret=file:PATH to add a signing secret or integration key, or ,header=file:PATH"
                     + " to add an HTTP header. Can be repeated.",
             order = 9)
     private List<String> services = new ArrayList<>();

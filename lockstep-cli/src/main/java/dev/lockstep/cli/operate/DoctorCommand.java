@@ -40,7 +40,8 @@ import picocli.CommandLine.Parameters;
             "  " + Doctor.RIGHTS,
             "If a permission is missing, the report lists the checks that were skipped.",
             "",
-            "Exits with 3 if a finding reaches the --fail-on severity, and 4 if no server of a deployment responds.",
+            "Exits with 3 if a finding reaches the --fail-on severity, or with 4 if none of the servers in a"
+                    + " deployment responds.",
             "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Examples:",
@@ -66,7 +67,8 @@ public final class DoctorCommand implements Callable<Integer> {
     @Option(
             names = "--explain",
             paramLabel = "CODE",
-            description = "Explain the check with this code. If a URI is given, also show what the check found.")
+            description =
+                    "Explain the check identified by this code. If a URI is given, also show what the check found.")
     private @Nullable String explain;
 
     @Option(

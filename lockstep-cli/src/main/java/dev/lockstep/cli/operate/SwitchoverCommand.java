@@ -24,8 +24,8 @@ import picocli.CommandLine.Parameters;
         name = "switchover",
         description = {
             "Promotes a replica to primary without losing an acknowledged write.",
-            "Use it before maintenance, for example. The switchover is refused if any write could"
-                    + " be lost. If it fails or is interrupted with Ctrl-C, its changes are rolled back."
+            "Typically used before maintenance. The switchover is refused if any write could be lost. If it"
+                    + " fails or is interrupted with Ctrl-C, its changes are rolled back."
         },
         footer = {
             "",

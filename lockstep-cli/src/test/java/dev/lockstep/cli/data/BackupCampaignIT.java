@@ -286,7 +286,7 @@ class BackupCampaignIT {
                 }
                 continue;
             }
-            assertThat(run.out()).containsAnyOf("accurate to a few milliseconds", "consistent across all shards");
+            assertThat(run.out()).containsAnyOf("to within a few milliseconds", "consistent across all shards");
             BitSet numbers = WriteHistory.read(target);
             int[] shards = shardsAt(second * 1000);
             for (int shard : IntStream.of(shards).distinct().toArray()) {

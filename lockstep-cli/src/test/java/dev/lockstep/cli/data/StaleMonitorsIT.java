@@ -89,7 +89,7 @@ class StaleMonitorsIT {
                         .contains("is stale");
                 Run stale = verify();
                 assertThat(stale.code()).isEqualTo(3);
-                assertThat(stale.out()).contains("FAILED", former.port() + " is still a primary");
+                assertThat(stale.out()).contains("FAILED", former.port() + " are not being copied");
 
                 former.command("REPLICAOF", promoted.host(), "" + promoted.port());
                 eventually().untilAsserted(() -> assertThat(findings(state)).isEqualTo("[][]"));

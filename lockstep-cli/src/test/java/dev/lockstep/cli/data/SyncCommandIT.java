@@ -218,7 +218,7 @@ class SyncCommandIT {
             assertThat(refused.code()).isEqualTo(1);
             assertThat(refused.out()).isEmpty();
             assertThat(refused.err())
-                    .containsOnlyOnce("warning: A password in a URI")
+                    .containsOnlyOnce("warning: The password in the URI")
                     .contains("\nlockstep: Another process is copying to this target: process " + child.pid() + " on ");
             assertThat(child.end("TERM")).isZero();
             assertThat(child.err()).isEmpty();
@@ -241,7 +241,7 @@ class SyncCommandIT {
                 Run.of("sync", "--from", source.uri() + SLOW, "--to", source.uri() + SLOW, "--spool", temp + "/itself");
         assertThat(run.code()).isEqualTo(1);
         assertThat(run.err())
-                .containsOnlyOnce("warning: A password in a URI")
+                .containsOnlyOnce("warning: The password in the URI")
                 .contains("\nlockstep: Target server 127.0.0.1:"
                         + source.primary().port() + " is also part of the source")
                 .doesNotContain("s3cret", "\tat ");

@@ -89,7 +89,7 @@ class SyncServiceIT {
                 assertThat(child.end("TERM")).isZero();
                 assertThat(child.line()).isNull();
                 assertThat(child.err())
-                        .containsOnlyOnce("WARN  A password in a URI")
+                        .containsOnlyOnce("WARN  The password in the URI")
                         .contains("WARN  Comparison: different", "up to replication offset", "Stopped. To continue")
                         .doesNotContain("s3cret");
                 assertThat(child.err().lines().filter(logged -> !logged.startsWith("SLF4J")))

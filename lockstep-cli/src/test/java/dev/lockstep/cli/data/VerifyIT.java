@@ -117,7 +117,7 @@ class VerifyIT {
         Run lower = verify("--member", "0/2");
         assertThat(lower.code()).as(lower.err()).isZero();
         assertThat(lower.out())
-                .startsWith("EQUAL for --member 0/2: 2 keys compared, 0 different\nOnly this part of the keys was");
+                .startsWith("EQUAL for --member 0/2: 2 keys compared, 0 different\nOnly the subset of keys");
         Run upper = verify("--member", "1/2", "--json");
         assertThat(upper.code()).isEqualTo(3);
         assertThat(upper.out()).contains("\"keys\":1,", "\"member\":\"1/2\"");

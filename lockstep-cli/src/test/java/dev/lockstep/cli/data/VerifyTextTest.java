@@ -38,6 +38,13 @@ class VerifyTextTest {
     }
 
     @Test
+    void moreDifferencesThanSourceKeysAreExplained() {
+        assertThat(printed(new VerifyResult(6, 7, 0, List.of(), List.of(), List.of(), List.of(), Duration.ZERO)))
+                .isEqualTo(
+                        "DIFFERENT: 6 keys compared, 7 different\nThe differences include keys that exist only in the target.\n");
+    }
+
+    @Test
     void whatDiffersIsATable() {
         Difference first = new Difference(
                 0,

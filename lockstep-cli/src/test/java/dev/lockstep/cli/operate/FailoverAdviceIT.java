@@ -82,7 +82,8 @@ class FailoverAdviceIT {
             last.kill();
 
             assertThat(Run.of("doctor", uri(cluster)).out())
-                    .contains("a majority of the primaries, and only 1 of 3 is up", "CLUSTER FAILOVER TAKEOVER")
+                    .contains(
+                            "a majority of the primaries must vote, but only 1 of 3 is up", "CLUSTER FAILOVER TAKEOVER")
                     .doesNotContain("Wait.");
         }
     }

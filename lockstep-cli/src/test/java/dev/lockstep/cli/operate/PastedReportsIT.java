@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -110,12 +111,15 @@ class PastedReportsIT {
         output.line("lockstep: "
                 + FailureHandler.makeShellSafe("Refused: " + reported + ":\n  " + decision + "\nNothing was changed"));
         PreflightSample.print(reported, output);
+        output.lines(StatusText.lines(status(finding)));
+        return text.toString();
+    }
+
+    private static DeploymentStatus status(Finding finding) {
         Deployment deployment = Deployment.parse("redis://a", Map.of());
         Topology topology = new Topology(1, List.of(new Shard("a:1", List.of(SlotRange.ALL), 1, null, List.of())));
-        DeploymentStatus status = DeploymentStatus.of(
+        return DeploymentStatus.of(
                 "redis://a", deployment, new Snapshot(Instant.EPOCH, topology, List.of(), List.of(finding)), null);
-        output.lines(StatusText.lines(status));
-        return text.toString();
     }
 
     @ParameterizedTest
@@ -147,6 +151,29 @@ class PastedReportsIT {
         assertThat(paste(shell, all)).isEqualTo(words);
     }
 
+    /** In one list, as zsh runs a paste. A glob that matches no file would skip the rest of it. */
+    @ParameterizedTest
+    @MethodSource("shells")
+    void aMaskedPasswordDoesNotStopTheFixes(List<String> shell) throws Exception {
+        String report = DoctorText.lines(new Report("redis://:***@a", 1, List.of(finding("why?")), List.of())).stream()
+                .map(Object::toString)
+                .filter(line -> !line.isBlank() && !line.strip().startsWith("#"))
+                .collect(Collectors.joining("; "));
+
+        assertThat(paste(shell, report)).containsExactly("safe");
+    }
+
+    @Test
+    void ordinaryProseNeedsNoQuotesInTheScriptOrAtATerminal() {
+        Finding finding = finding("the primary's AOF is off (appendonly no); enable it");
+
+        assertThat(FixScript.lines("a", List.of(finding)))
+                .contains("# the primary’s AOF is off, appendonly no - enable it");
+        assertThat(StatusText.terminalLines(status(finding), 100))
+                .map(Object::toString)
+                .contains("| ERROR: the primary's AOF is off (appendonly no); enable it");
+    }
+
     /** A script ends at its first syntax error, so each line gets a subshell. */
     @ParameterizedTest
     @MethodSource("shells")
@@ -157,7 +184,10 @@ class PastedReportsIT {
             summary.add(new Report(reported, 1, List.of(finding(reported)), unchecked));
             summary.addExplanation("code", reported, List.of(finding(reported)));
         }
-        String all = summary.lines().stream()
+        String all = Stream.concat(
+                        summary.lines().stream(),
+                        AWKWARD.stream()
+                                .flatMap(reported -> StatusText.terminalLines(status(finding(reported)), 40).stream()))
                 .map(line -> "(eval " + RedisCli.quoted(line.toString()) + ")")
                 .collect(Collectors.joining("\n"));
 

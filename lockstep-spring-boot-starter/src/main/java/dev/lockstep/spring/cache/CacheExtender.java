@@ -131,8 +131,8 @@ final class CacheExtender {
                     features.addCaveat(
                             CacheNames.property(group, pattern),
                             name,
-                            "is not matched by the name in this property, so the property does not apply."
-                                    + " To configure this cache, use "
+                            "does not match the cache name in this property, so the property does not apply. To configure"
+                                    + " this cache, use "
                                     + CacheNames.property(group, intended));
                 }
             }

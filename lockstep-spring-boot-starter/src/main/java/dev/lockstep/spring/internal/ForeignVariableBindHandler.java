@@ -62,9 +62,8 @@ public final class ForeignVariableBindHandler extends AbstractBindHandler {
         if (!ROOT.equals(name)) {
             if (WARNED.add(name)) {
                 log.warn(
-                        "Ignoring the environment variable that maps to '{}', which is only a prefix of Lockstep's"
-                                + " properties. If the"
-                                + " variable is meant for Lockstep, use the full property name",
+                        "Ignoring the environment variable that maps to '{}', which is a Lockstep property prefix, not a"
+                                + " full property name. If the variable is meant for Lockstep, use the full property name",
                         name);
             }
             return null;

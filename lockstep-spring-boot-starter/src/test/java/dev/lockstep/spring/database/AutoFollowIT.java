@@ -280,11 +280,12 @@ class AutoFollowIT {
             start("lockstep.follow.tables=*").close();
             assertThat(String.join("\n", log.lines()))
                     .contains(
-                            "follow=auto cannot track some of the tables listed in", "add table only public.currency;");
+                            "(follow=auto) cannot track some of the tables listed in",
+                            "add table only public.currency;");
 
             TestDatabase.runAt(database, "alter publication lockstep drop table product");
             start().close();
-            assertThat(String.join("\n", log.lines())).contains("follow=auto has no tables to track");
+            assertThat(String.join("\n", log.lines())).contains("(follow=auto) has no tables to track");
         }
     }
 

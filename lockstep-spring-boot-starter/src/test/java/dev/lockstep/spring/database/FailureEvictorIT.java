@@ -203,7 +203,7 @@ class FailureEvictorIT {
 
             assertThatThrownBy(() -> shop.getBean(Shop.Prices.class).changeWithoutTransaction(1, 11))
                     .isInstanceOf(NoPrimaryException.class)
-                    .hasMessageContaining("do not retry it")
+                    .hasMessageContaining("do not retry the call")
                     .hasMessageNotContaining("safe");
         }
     }

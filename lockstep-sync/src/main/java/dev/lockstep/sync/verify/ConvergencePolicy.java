@@ -83,7 +83,7 @@ final class ConvergencePolicy {
         if (overflowed) {
             advice = "Increase the Java heap (-Xmx), try again when the application changes fewer keys";
         } else if (last.isMostlyLargeKeys()) {
-            advice = "Stop the writes to the large keys during the cut-over, split them into smaller keys";
+            advice = "Stop writing to the large keys during the cut-over, split those keys into smaller ones";
         } else {
             advice = "Try again when the application changes fewer keys";
         }

@@ -144,7 +144,7 @@ final class DifferenceExplainer {
         appendCount(text, comparison.missing(), noun, "is missing in the target", "are missing in the target");
         appendCount(text, comparison.extra(), noun, "is only in the target", "are only in the target");
         if (text.length() == 0) {
-            return "differed during the comparison, but was equal when read again for this report";
+            return "differed during the comparison, but matched when re-read for this report";
         }
         return (isTruncated ? "at least " : "") + text;
     }
@@ -170,7 +170,7 @@ final class DifferenceExplainer {
             }
         }
         return differing.length() == 0
-                ? "differed during the comparison, but was equal when read again for this report"
+                ? "differed during the comparison, but matched when re-read for this report"
                 : "different " + differing;
     }
 

@@ -101,8 +101,8 @@ public final class CallFailures {
     public static RefusedException durabilityUnsupported(String command, CallPolicy policy) {
         return new RefusedException(command + " was not sent: it requires durability " + policy.durability()
                 + ", but the endpoint reports no replication ID or offset, so Lockstep cannot tell whether a"
-                + " replica has a write. Write with Durability.none(), or use an endpoint whose INFO"
-                + " replication reports them");
+                + " replica has a write. Write with Durability.none(), or use an endpoint that reports the ID and"
+                + " offset in INFO replication");
     }
 
     /** For a call that a proxy may have passed on to a server that did not answer. */

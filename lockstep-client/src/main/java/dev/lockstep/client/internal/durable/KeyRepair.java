@@ -145,8 +145,8 @@ final class KeyRepair {
                         RepairPolicy.INVALIDATE);
             } else {
                 log.warn(
-                        "Shard {}: cannot delete the keys on {} whose latest writes were lost, so they may hold stale"
-                                + " values (keys affected: {}). Cause: {}",
+                        "Shard {}: some keys on {} lost their latest writes and could not be deleted, so they may hold"
+                                + " stale values (keys affected: {}). Cause: {}",
                         shard.name(),
                         link,
                         keys.size(),

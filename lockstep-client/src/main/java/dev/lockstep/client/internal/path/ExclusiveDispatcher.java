@@ -414,7 +414,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         } else if (redirect != null) {
             core.routes.onExclusiveRedirect(slot, redirect, link.shard);
             call.fail(new NotSentException(
-                    call.name() + " was not executed: its slot is not served by " + link.address() + " now ("
+                    call.name() + " was not executed: its slot is not currently served by " + link.address() + " ("
                             + redirect.text() + "). Close this exclusive connection and retry on a new one"));
         } else if (error != null
                 && mayBeProxy

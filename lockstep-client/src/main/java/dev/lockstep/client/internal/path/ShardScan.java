@@ -38,7 +38,7 @@ record ShardScan(ShardRoute shard, List<ShardRoute> shards, String cursor) {
             }
         }
         throw new NotSentException("SCAN was not sent: its cursor " + cursor
-                + " belongs to no shard of this cluster. Use the cursor returned by the previous SCAN, or"
+                + " does not belong to any shard in this cluster. Use the cursor returned by the previous SCAN, or"
                 + " restart with cursor 0");
     }
 

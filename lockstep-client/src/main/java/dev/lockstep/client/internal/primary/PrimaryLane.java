@@ -297,7 +297,7 @@ public final class PrimaryLane {
     /** Fails the held retries of writes, because the connection that carried their first attempt could not be fenced. */
     private void failRepeatedWrites() {
         String when = "before its connection was lost. Lockstep cannot retry it safely, because the server does not"
-                + " allow CLIENT KILL of the old connection";
+                + " allow closing the old connection with CLIENT KILL";
         removeHeld(call -> call.retries().maybeApplied()).forEach(call -> call.abort(when, ""));
     }
 

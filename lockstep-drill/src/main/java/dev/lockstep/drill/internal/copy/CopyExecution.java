@@ -329,7 +329,7 @@ public final class CopyExecution implements AutoCloseable {
             // exceeds the shard count.
             if (lastState.shards() <= source.side().shards()) {
                 verifier.markInconclusive(
-                        "no slot migration crossed from one sync process to another, so that case was not tested");
+                        "no slot was migrated between shards handled by different sync processes, so that case was not tested");
             }
         }
     }

@@ -68,9 +68,9 @@ final class DatabaseWorkload {
     static List<String> description() {
         return List.of(
                 ItemTable.ROW_COUNT + " rows per cache; half of all reads and writes go to " + HOT_ROWS + " hot rows",
-                PODS + " application processes (JVMs); for every cache, each has 1 Redis client, " + READERS
+                PODS + " application processes (JVMs); each process has 1 Redis client, " + READERS
                         + " reader threads, " + WRITERS + " writer threads and a HikariCP pool of " + CONNECTIONS
-                        + " connections",
+                        + " connections for each cache",
                 "as a baseline, the write workload also runs without a cache; all writers retry failed transactions",
                 READS_PER_SECOND + " reads per second per reader; 1 in 20 reads fetches up to " + BULK_READ_ROWS
                         + " rows at once",
@@ -80,14 +80,14 @@ final class DatabaseWorkload {
                         + " transaction per second and keeps it open for up to 8 ms, or up to 150 ms in 5% of cases;"
                         + " 20% of transactions update several rows, 2% update " + LARGE_TRANSACTION_ROWS
                         + " rows, and 2% clear the whole cache",
-                "20% of commits are delayed by up to 8 ms; 4% lose their connection just before the commit, and"
-                        + " in 4% the writer crashes just after it",
+                "20% of commits are delayed by up to 8 ms; the connection is lost just before 4% of commits, and"
+                        + " the writer crashes just after 4% of commits",
                 "to simulate slow queries, the drill delays 1 in 20 cache misses by up to 30 ms, and 1 in "
                         + LOADS_PER_SLOW_LOAD
                         + " by 1.1 to 2 s",
                 "the drill deletes " + DELETIONS_PER_SECOND + " keys per second from each cache, directly in Redis",
                 "the workload continues for " + STEADY_STATE_DURATION.toSeconds()
-                        + " s after the last fault; the figures \"without faults\" cover that period");
+                        + " s after the last fault; the \"without faults\" figures cover that period");
     }
 
     int nextRow() {

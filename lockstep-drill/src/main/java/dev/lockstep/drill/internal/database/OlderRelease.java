@@ -12,7 +12,7 @@ final class OlderRelease extends URLClassLoader {
         super(Reflection.jarUrls(jar), OlderRelease.class.getClassLoader());
         if (findResource("dev/lockstep/readthrough/CachedDatabase.class") == null) {
             throw new IllegalArgumentException("Invalid value for --older-release: " + jar
-                    + " is not the lockstep.jar of a version with database caching");
+                    + " is not a lockstep.jar from a version that supports database caching");
         }
     }
 

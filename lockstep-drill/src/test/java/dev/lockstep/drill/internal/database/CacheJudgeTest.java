@@ -128,8 +128,9 @@ class CacheJudgeTest {
         assertThat(judgedWith(story(), ReplicaReadExemption.NO_POD, 1).verdict())
                 .isEqualTo(new Verdict(
                         Verdict.Kind.INVALID,
-                        List.of("1 writer did not recover from a fault, although writers without a cache had each"
-                                + " completed 30 transactions since the fault")));
+                        List.of(
+                                "1 writer did not recover from a fault, while every baseline writer (without a cache) recovered and"
+                                        + " completed 30 transactions")));
     }
 
     @Test

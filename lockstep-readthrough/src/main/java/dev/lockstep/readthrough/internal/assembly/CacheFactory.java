@@ -211,7 +211,8 @@ public final class CacheFactory {
             return supervisor.add(cache);
         }
         cache.onFollowerStopped(
-                "H2 has no change log. To test change log invalidation, start PostgreSQL with lockstep-local-database");
+                "H2 has no change log. To test cache invalidation based on the change log, start PostgreSQL with"
+                        + " lockstep-local-database");
         return cache;
     }
 

@@ -458,7 +458,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             // Replies of such an endpoint carry no replication ID that matches the gate, so none is a hit.
             warnings.warnOnce(
                     "Caches with the consistency level never-older are bypassed: every value is read from the"
-                            + " database. {} Use an endpoint that reports its replication state, or the level"
+                            + " database. {} Use an endpoint that reports its replication state, or switch to the level"
                             + " 'soon-equal', which allows briefly stale reads.",
                     Promise.describe(Map.of(Promise.DATABASE_CACHE, unsupportedReason)));
         }

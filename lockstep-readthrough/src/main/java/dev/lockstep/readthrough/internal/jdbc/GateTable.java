@@ -92,8 +92,8 @@ public final class GateTable {
             aliveTableDeniedIn = serverSession;
             warnings.warnOnce(
                     "Cannot access the table lockstep_alive: {} Caching is not affected, and you can drop this"
-                            + " obsolete table. If you used to empty it to reset the cache, run this instead: update"
-                            + " lockstep_gate set state = '', version = version + 1",
+                            + " obsolete table. If you previously reset the cache by emptying this table, run this instead:"
+                            + " update lockstep_gate set state = '', version = version + 1",
                     SqlErrors.oneLineMessage(error));
         }
     }

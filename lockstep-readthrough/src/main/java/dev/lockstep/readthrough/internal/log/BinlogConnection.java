@@ -57,7 +57,7 @@ final class BinlogConnection {
     void open(long replicaServerId, BinlogEventHandler events, ChangeBuffer buffer, LogResources resources)
             throws SQLException, InterruptedException {
         SQLException failure = new WrongSetUpException("Cannot read the binlog: no host in " + login
-                + " leads to the same server as the SQL connection. Use a URL with the primary's host and port,"
+                + " points to the server that the SQL connection uses. Use a URL with the primary's host and port,"
                 + " without a proxy.");
         for (MysqlHost host : MysqlHost.allOf(login.url())) {
             BinaryLogClient client = new BinaryLogClient(

@@ -339,8 +339,8 @@ final class PostgresLog implements ChangeLog {
                 || (discovery != null && discovery.hasChanged(queries()::queryAll))) {
             throw new LogGapException(
                     ClearCause.DDL,
-                    "the definition of a followed table, a related view, policy or type, or the publication"
-                            + " 'lockstep' was altered");
+                    "the publication 'lockstep' or the definition of a followed table (or of a related view, policy"
+                            + " or type) was altered");
         }
         GateReply gate = ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery()));
         queries()

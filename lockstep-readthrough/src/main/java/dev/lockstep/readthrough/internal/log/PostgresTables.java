@@ -179,8 +179,8 @@ record PostgresTables(
                     result.problems.warn(
                             rule,
                             "requires manual setup for each new partition of " + table.name()
-                                    + ": set the partition's replica identity, and add it to the publication. Until then, cached"
-                                    + " values are not invalidated, and expire after a short TTL instead");
+                                    + ": set the partition's replica identity, and add it to the publication. Until a new partition is"
+                                    + " set up, cached values are not invalidated, and expire after a short TTL instead");
                 }
                 return;
             }

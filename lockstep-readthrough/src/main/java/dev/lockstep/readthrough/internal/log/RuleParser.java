@@ -64,8 +64,8 @@ final class RuleParser {
         if (rule.variables().contains(SqlIdentifier.WILDCARD)
                 && (!rule.isPattern() || key.toString().equals("*"))) {
             throw new IllegalArgumentException("Invalid follow rule " + rule
-                    + ": * in the column list stands for the text matched by a wildcard in the schema or table name,"
-                    + " and needs at least one column beside it, as in tenant_*.product(*, id)");
+                    + ": * in the column list must be combined with at least one column, as in tenant_*.product(*,"
+                    + " id). The * stands for the text matched by a wildcard in the schema or table name");
         }
         return rule;
     }

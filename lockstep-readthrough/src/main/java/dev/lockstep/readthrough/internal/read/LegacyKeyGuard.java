@@ -110,8 +110,8 @@ public final class LegacyKeyGuard {
     static void warnOfBypass(Warnings warnings, Keyspace keyspace) {
         warnings.warnOnce(
                 "The cache '{}' is bypassed for keys that contain sets, maps or decimals, because an older"
-                        + " Lockstep version that encodes them differently may still be running. Once all processes are"
-                        + " upgraded, drop the table lockstep_alive (MySQL and MariaDB only), then run: update"
+                        + " Lockstep version that encodes such keys differently may still be running. Once all processes"
+                        + " are upgraded, drop the table lockstep_alive (MySQL and MariaDB only), then run: update"
                         + " lockstep_gate set state = '', version = version + 1",
                 keyspace);
     }

@@ -51,8 +51,8 @@ final class ReadCostMonitor {
             return false;
         }
         warnings.warnOnce(
-                "A value of the cache '{}' took {} ms to load and was not cached: longestLoad is {} ms. Raise"
-                        + " longestLoad, or speed up the query",
+                "A value for the cache '{}' took {} ms to load and was not cached, because longestLoad is {} ms."
+                        + " Raise longestLoad, or speed up the query",
                 keyspace,
                 loadMillis,
                 spec.maxLoadMillis());

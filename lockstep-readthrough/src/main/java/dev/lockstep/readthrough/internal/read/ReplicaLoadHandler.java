@@ -124,9 +124,9 @@ public final class ReplicaLoadHandler {
         if (autoDetectsReplicas() && !everHadPrimary && tryEnterReplicaMode()) {
             replicaLoadCount.increment();
             warnings.warnOnce(
-                    "The cache '{}' stores values read from a replica ({}), because its DataSource has not"
-                            + " reached a primary so far. If the replica lags, stale values remain until they expire."
-                            + " Set CacheSpec.replicas(true) to accept this, or replicas(false) to prevent it",
+                    "The cache '{}' stores values read from a replica ({}), because its DataSource has not yet"
+                            + " connected to a primary. If the replica lags, stale values remain until they expire. Set"
+                            + " CacheSpec.replicas(true) to accept this, or replicas(false) to prevent it",
                     cacheName,
                     origin.server());
             return true;

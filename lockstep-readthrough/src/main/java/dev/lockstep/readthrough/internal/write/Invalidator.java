@@ -161,8 +161,8 @@ public final class Invalidator {
         if (transaction == null && leaseNanos > 0) {
             warnings.warnOnce(
                     "Each eviction from the cache '{}' outside a transaction takes {} ms, because it waits for all"
-                            + " near caches to drop the key. To wait only once, run your evictions in one transaction, or"
-                            + " disable the near cache in every application that shares this cache",
+                            + " near caches to drop the key. Run your evictions in one transaction so that they wait only"
+                            + " once, or disable the near cache in every application that shares this cache",
                     keyspace,
                     TimeUnit.NANOSECONDS.toMillis(leaseNanos));
             suspendNearCachesIfInLoop(leaseIds, leaseNanos);
@@ -205,8 +205,8 @@ public final class Invalidator {
     private void warnOfNoWrite() {
         warnings.warnOnce(
                 "An entry of the cache '{}' was evicted in a transaction that has not written anything yet. This"
-                        + " is harmless if the write follows. If the write was committed earlier, readers may have seen a"
-                        + " stale value in between: evict in the same transaction as the write",
+                        + " is harmless if the transaction writes later. If the write was already committed, readers may"
+                        + " have seen a stale value before the eviction. Evict in the same transaction as the write",
                 keyspace);
     }
 

@@ -94,7 +94,8 @@ class DatabaseGateIT {
             holder.setAutoCommit(false);
             holder.createStatement().execute("select state from lockstep_gate for update");
 
-            assertThatThrownBy(() -> gate.closeSlots(List.of(5))).hasMessageContaining("locked by an open transaction");
+            assertThatThrownBy(() -> gate.closeSlots(List.of(5)))
+                    .hasMessageContaining("an open transaction has locked its row");
 
             assertThat(log.events())
                     .filteredOn(event -> event.getThreadName().equals(writer))

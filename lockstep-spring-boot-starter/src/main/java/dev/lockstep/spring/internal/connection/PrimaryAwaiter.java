@@ -41,8 +41,8 @@ public final class PrimaryAwaiter implements AutoCloseable {
             return true;
         } catch (RedisException e) {
             log.warn(
-                    "Redis is not responding yet. The application continues and subscribes once Redis is available."
-                            + " Cause: {}",
+                    "Redis is not responding yet. The application keeps running and will subscribe once Redis is"
+                            + " available. Cause: {}",
                     e.getMessage());
             whenAvailable();
             return false;

@@ -94,9 +94,9 @@ public final class Evictor {
                 call.onEvictionFailed(id);
             }
             if (e instanceof NoPrimaryException) { // its own text says that the call is safe to repeat
-                throw new NoPrimaryException("Cannot evict an entry of the cache '" + eviction.cacheName() + "':"
-                        + " Redis has no primary. The method's changes are committed, so do not retry it: evict the"
-                        + " entry when Redis is available again, or let it expire");
+                throw new NoPrimaryException("Cannot evict an entry of the cache '" + eviction.cacheName()
+                        + "': Redis has no primary. The method's changes are committed, so do not retry the call. Evict"
+                        + " the entry when Redis is available again, or let it expire");
             }
             throw e;
         }

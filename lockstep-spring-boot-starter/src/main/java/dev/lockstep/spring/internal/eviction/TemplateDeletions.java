@@ -99,9 +99,10 @@ public final class TemplateDeletions implements KeyCommandListener {
         if (isLookup && cache.shouldLog("lookup")) {
             log.warn(
                     "The application accesses Redis keys with the prefix '{}' directly, but Lockstep stores the"
-                            + " cache '{}' under other keys. To stay consistent if the application means to delete them,"
-                            + " Lockstep clears the cache on KEYS and SCAN, and evicts the entry on EXISTS and EXPIRE. This"
-                            + " lowers the hit rate. Use Spring's Cache API instead, or remove the setting {}",
+                            + " cache '{}' under other keys. In case the application is trying to delete cache entries,"
+                            + " Lockstep keeps the cache consistent by clearing it on KEYS and SCAN, and evicting the entry on"
+                            + " EXISTS and EXPIRE. This lowers the hit rate. Use Spring's Cache API instead, or remove the"
+                            + " setting {}",
                     prefix,
                     cache.rootName(),
                     cache.mainSetting());

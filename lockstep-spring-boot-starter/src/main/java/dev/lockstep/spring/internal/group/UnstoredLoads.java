@@ -31,12 +31,11 @@ public final class UnstoredLoads {
     public enum Reason {
         TRANSACTION("they were read in a transaction that may have seen uncommitted or outdated rows (for example,"
                 + " its own writes or an older snapshot). Call the cached method before the transaction begins, or"
-                + " annotate it with @Transactional(propagation = REQUIRES_NEW). The latter needs a connection"
-                + " pool with at least 2 more connections than concurrent transactions, or it can deadlock"),
-        OLD_ENTITY(
-                "they may come from a JPA entity that the request or transaction had loaded before. Pass IDs instead"
-                        + " of entities,"
-                        + " and select the values that the method returns, as in \"select p.price from Product p\" or by a DTO projection"),
+                + " annotate it with @Transactional(propagation = REQUIRES_NEW). REQUIRES_NEW can deadlock unless"
+                + " the connection pool size is at least the number of concurrent transactions plus 2"),
+        OLD_ENTITY("they may come from a JPA entity that the request or transaction had already loaded. Pass IDs"
+                + " instead of entities, and query the method's return values directly, using a DTO projection or"
+                + " a query such as \"select p.price from Product p\""),
         OTHER_DATABASE("they were read from a different database than the one configured for the cache. If that is"
                 + " intended, set %s.data-source to the DataSource that the method queries"),
         UNOBSERVED("Lockstep could not observe the queries that loaded them. Run the queries on the calling thread,"

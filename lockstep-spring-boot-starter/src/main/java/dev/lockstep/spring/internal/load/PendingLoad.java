@@ -426,10 +426,10 @@ public final class PendingLoad {
         if ((strict || (source.supportsServerCheck() && !cache.group().settings.followsAuto()))
                 && cache.group().shouldLog("unseen load")) {
             log.warn(
-                    "Lockstep detected no database query while a value of the cache '{}' was loaded, so it cannot"
-                            + " verify that the value is current. {} {}.strict=true. Run the query on the calling thread,"
-                            + " using JdbcTemplate, JPA, MyBatis or a @Transactional method. If the values do not come from a"
-                            + " database, set database=none for this cache; @CachePut cannot store them otherwise",
+                    "Lockstep detected no database query while a value for the cache '{}' was being loaded, so it"
+                            + " cannot verify that the value is current. {} {}.strict=true. Run the query on the calling"
+                            + " thread, using JdbcTemplate, JPA, MyBatis or a @Transactional method. If the values do not come"
+                            + " from a database, set database=none for this cache; @CachePut cannot store them otherwise",
                     cache.name(),
                     strict
                             ? "Such values may be stale, and are not cached because you set"

@@ -53,7 +53,8 @@ public enum PrivateField {
     REUSED_STATEMENTS(
             "org.apache.ibatis.executor.ReuseExecutor",
             "statementMap",
-            "caches with follow=auto use a short TTL instead of invalidation with MyBatis' REUSE executor");
+            "when MyBatis uses the REUSE executor, caches with follow=auto rely on a short TTL instead of"
+                    + " invalidation");
 
     private final String owner;
     private final String fieldName;

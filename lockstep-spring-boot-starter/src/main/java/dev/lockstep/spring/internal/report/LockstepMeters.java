@@ -36,8 +36,9 @@ public final class LockstepMeters implements MeterBinder {
                         () -> clients.stream()
                                 .filter(client -> client.isolation() != null)
                                 .count())
-                .description("Number of primaries in use whose sentinels are unreachable, so that a failover may"
-                        + " have gone undetected")
+                .description(
+                        "Number of primaries in use whose sentinels are unreachable. A failover of these primaries may"
+                                + " have gone undetected")
                 .register(registry);
         Counters counters =
                 new Counters(registry, clients.stream().map(Lockstep::stats).toList());

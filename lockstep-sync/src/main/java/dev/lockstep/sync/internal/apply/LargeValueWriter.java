@@ -248,8 +248,8 @@ public final class LargeValueWriter {
     private @Nullable String findObstacle(TargetNode primary, Write write)
             throws IOException, RetryLaterException, InterruptedException {
         if (!optionalCommands.canRename()) {
-            return "the target rejects at least one required command (MULTI, EXEC, UNLINK, RENAME, HDEL, PEXPIREAT)."
-                    + " Grant permission for these commands, since RESTORE blocks all other clients";
+            return "the target rejects at least one required command (MULTI, EXEC, UNLINK, RENAME, HDEL,"
+                    + " PEXPIREAT). Grant permission for these commands to avoid RESTORE, which blocks all other clients";
         }
         if (admission != null && !admission.allowsPieces()) {
             return BACKLOG_OBSTACLE;

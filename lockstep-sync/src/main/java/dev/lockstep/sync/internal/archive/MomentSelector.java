@@ -113,9 +113,9 @@ public final class MomentSelector {
                     // Makes searchOrSalvage fall back to a salvage, which may reach further.
                     throw new MomentMissingException("");
                 }
-                warnings.add("The backup ran until " + lastActivity + ", but its latest complete restore point is "
-                        + time + ". Some shards may have later writes in the backup. To restore those too,"
-                        + " use --salvage");
+                warnings.add(
+                        "The backup ran until " + lastActivity + ", but its latest complete restore point is " + time
+                                + ". The backup may contain later writes for some shards. To restore these writes too, use --salvage");
             }
             if (backup.metadata().wasCopiedWhileRunning) {
                 warnings.add(
@@ -360,22 +360,20 @@ public final class MomentSelector {
         }
         List<String> warnings = new ArrayList<>();
         if (incident.candidate() == LossCandidate.PEAK) {
-            warnings.add(
-                    "This restore point was chosen by an older Lockstep version because it has the most keys, so it"
-                            + " may not be the last one before the data loss. The loss was detected at "
-                            + incident.time()
-                            + backup.findLastMoment(
-                                            (moment, runs) -> moment.time().isBefore(incident.time()))
-                                    .filter(moment ->
-                                            moment.time().isAfter(chosen.last().time()))
-                                    .map(moment -> ". The last restore point before that time has "
-                                            + RecordedIncident.formatCount(moment.keyCount())
-                                            + " keys; select it with --until "
-                                            + moment.time())
-                                    .orElse(". The backup has no later restore point before that time"));
+            warnings.add("An older Lockstep version chose this restore point for having the most keys, so it may not be"
+                    + " the last restore point before the data loss. The loss was detected at "
+                    + incident.time()
+                    + backup.findLastMoment((moment, runs) -> moment.time().isBefore(incident.time()))
+                            .filter(moment ->
+                                    moment.time().isAfter(chosen.last().time()))
+                            .map(moment -> ". The last restore point before that time has "
+                                    + RecordedIncident.formatCount(moment.keyCount())
+                                    + " keys; select it with --until "
+                                    + moment.time())
+                            .orElse(". The backup has no later restore point before that time"));
         } else if (incident.candidate() != LossCandidate.LAST) {
-            warnings.add("The source lost keys, but it is unclear when the loss began. This is the "
-                    + incident.candidateLabel() + " of the restore points that may precede it, and has "
+            warnings.add("The source lost keys, but it is unclear when the loss began. Of the restore points that may"
+                    + " predate the loss, this is the " + incident.candidateLabel() + ". It has "
                     + RecordedIncident.formatCount(chosen.last().keyCount())
                     + " keys. If you know when the loss began, pass that time to --until");
         }

@@ -25,8 +25,9 @@ public final class StaleMarkerFile {
         } catch (IOException | IllegalArgumentException e) {
             return e instanceof NoSuchFileException || !Files.exists(file)
                     ? Optional.empty()
-                    : Optional.of(file + " marks the backup as stale, but the reason cannot be read from that file."
-                            + " Find it in the log of 'lockstep backup'");
+                    : Optional.of(file
+                            + " marks the backup as stale, but the reason cannot be read from that file. Check the 'lockstep"
+                            + " backup' log for the reason");
         }
     }
 

@@ -397,8 +397,10 @@ final class IncidentTracker {
     private static String expiryNote(BackupFolder backup, String name) throws IOException {
         return Retention.pinnedInsteadOf(reopen(backup), name)
                 .map(other ->
-                        ". This restore point expires after the --keep period: only one can be pinned, and '" + other
-                                + "' is already pinned for a larger loss. To pin the new one instead, run lockstep backup --release "
+                        ". This restore point expires after the --keep period: only one restore point can be pinned, and '"
+                                + other
+                                + "' is already pinned because of a larger data loss. To pin the new one instead, run lockstep"
+                                + " backup --release "
                                 + other)
                 .orElse("");
     }

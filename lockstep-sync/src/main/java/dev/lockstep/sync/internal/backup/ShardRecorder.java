@@ -448,8 +448,8 @@ final class ShardRecorder {
     private void onUnknownCommand() {
         hasUnknownCommand = true;
         warn("is taking a new snapshot, because the source replicated an unknown command, which may have been"
-                + " renamed. Restore points recorded until the snapshot completes can be restored only to a server"
-                + " with the same rename-command settings. To avoid this, grant the source user +command|info");
+                + " renamed. Restore points recorded in the meantime can be restored only to a server with the"
+                + " same rename-command settings. To avoid this, grant the source user +command|info");
     }
 
     /**

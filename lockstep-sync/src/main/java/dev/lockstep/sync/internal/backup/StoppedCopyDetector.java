@@ -125,8 +125,8 @@ final class StoppedCopyDetector implements AutoCloseable {
         } catch (OperatorNeededException e) {
             if (!refused) {
                 events.accept(
-                        "Cannot check whether the source is kept up to date by a lockstep sync job. If it is and that"
-                                + " job stops, the backup will go stale without a warning. Cause: "
+                        "Cannot check whether the source is kept up to date by a lockstep sync job. If such a job exists"
+                                + " and stops, the backup will go stale without a warning. Cause: "
                                 + e.getMessage());
             }
             lastPollSucceeded = true;

@@ -206,8 +206,8 @@ public final class CommandAdapter {
                             && args.view(2).remaining() > EMPTY_FUNCTION_PAYLOAD_BYTES);
             return adds
                     ? new CommandEffect.Refused(command.commandName()
-                            + " adds a function library, but targets older than Redis 7.0 do not support functions."
-                            + " Start a new full copy, either to a newer target or after deleting the library")
+                            + " adds a function library, but targets older than Redis 7.0 do not support functions. Use a"
+                            + " newer target or delete the library, and then start a new full copy")
                     : NO_OP;
         }
 

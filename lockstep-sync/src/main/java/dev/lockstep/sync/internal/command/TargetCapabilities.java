@@ -28,8 +28,8 @@ public record TargetCapabilities(boolean sharded, int databaseCount, Set<Replica
     /** Why a target lacks a database, and what to do; continues a sentence after "and". */
     public static String missingDatabaseText(boolean sharded, int databaseCount) {
         return sharded && databaseCount == 1
-                ? "the target cluster has database 0 only; copy to a non-cluster target, or set"
-                        + " cluster-databases (Valkey 9)"
+                ? "the target cluster has only database 0; copy to a non-cluster target, or set cluster-databases"
+                        + " (Valkey 9)"
                 : "the target has only " + Plural.of(databaseCount, "database") + ". Increase "
                         + (sharded ? "cluster-databases" : "databases") + " in its configuration";
     }

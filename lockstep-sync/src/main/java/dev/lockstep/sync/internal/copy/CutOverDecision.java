@@ -196,8 +196,8 @@ final class CutOverDecision {
     static void afterUnpausedHandOver(@Nullable String writtenPrimary) {
         if (writtenPrimary != null) {
             throw new SyncException("A client wrote to source node " + writtenPrimary
-                    + " during the last step of the cut-over. The target is missing that write, and is no longer"
-                    + " being synced. Do not switch to it. Stop that client, and run sync again");
+                    + " during the last step of the cut-over. The target is missing that write and is no longer being"
+                    + " synced. Do not switch to the target. Stop the client, and run sync again");
         }
     }
 

@@ -240,8 +240,8 @@ final class CutOverFollowers implements AutoCloseable {
             if (sender.latestAck() == null) {
                 throw abortedBy(
                         this,
-                        "That sync process had to start comparing source and target again. The source accepts"
-                                + " writes again; retry the cut-over");
+                        "That sync process had to restart its comparison of source and target. The source accepts writes"
+                                + " again; retry the cut-over");
             }
         }
     }

@@ -273,9 +273,10 @@ final class CutOverRequestReceiver implements AutoCloseable {
                         }
                     });
             if (!result.cutOver().done()) {
-                notifySafely(() -> listener.step("The cut-over was aborted, because source and target could not be"
-                        + " confirmed equal (result: "
-                        + result.verification().verdict() + "). Sync keeps running."));
+                notifySafely(() -> listener.step(
+                        "The cut-over was aborted, because sync could not confirm that the target matches the source"
+                                + " (result: "
+                                + result.verification().verdict() + "). Sync keeps running."));
             }
             updateStatus(current -> current.withResult(result));
         } catch (InterruptedException | RuntimeException e) {

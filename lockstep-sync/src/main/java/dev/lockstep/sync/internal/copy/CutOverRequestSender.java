@@ -292,9 +292,9 @@ public final class CutOverRequestSender implements AutoCloseable {
         request = owner == null ? request : request.withRecipient(owner); // a restarted sync may have taken over
         request = request.withInstruction(instruction);
         if (!mailbox.putRequest(request) && !isAccepted) {
-            throw new SyncException("Another cut-over request is in progress. Wait for the command that sent it, or"
-                    + " cancel that command with Ctrl-C. If that command has crashed, its request expires within"
-                    + " 10 s");
+            throw new SyncException(
+                    "Another cut-over request is in progress. Wait for the other command to finish, or cancel it"
+                            + " with Ctrl-C. If it has crashed, its request expires within 10 s");
         }
         lastRenewalNanos = nanoClock.getAsLong();
     }
@@ -347,9 +347,9 @@ public final class CutOverRequestSender implements AutoCloseable {
                 : "Sync " + request.recipient()
                         + " did not accept the cut-over request within "
                         + ACCEPT_TIMEOUT.toSeconds()
-                        + " s. Nothing has changed. Check that sync is running, is the same Lockstep version, and was"
-                        + " started without --cut-over or --until-caught-up. If sync is embedded in an application, call"
-                        + " Sync.acceptOrders there";
+                        + " s. Nothing has changed. Check that sync is running, uses the same Lockstep version as this"
+                        + " command, and was started without --cut-over or --until-caught-up. If sync is embedded in an"
+                        + " application, call Sync.acceptOrders there";
     }
 
     private String missingStatusMessage() throws RetryLaterException, InterruptedException {

@@ -89,8 +89,8 @@ final class SentinelFailoverGuard implements AutoCloseable {
 
     private static SyncException failoverInProgress(String evidence) {
         return new SyncException("The source is failing over: " + evidence
-                + ". Do not switch the application. The source accepts writes again; start the cut-over"
-                + " again when the failover has ended");
+                + ". Do not switch the application. The source accepts writes again; retry the cut-over once the"
+                + " failover is complete");
     }
 
     @Override

@@ -13,7 +13,7 @@ final class FileKind {
 
     /** The first bytes of the files that people mistake for a server's. */
     private static final Map<String, String> ERRORS_BY_MAGIC = Map.of(
-            "VCS", "is a compressed RDB file of Valkey 9.2 or later. Load it into a server, and save it uncompressed",
+            "VCS", "is a compressed RDB file from Valkey 9.2 or later. Load it into a server, and save it uncompressed",
             "PK\3\4", "is a zip archive" + UNPACK_HINT,
             "BZh", "is compressed with bzip2" + UNPACK_HINT,
             "\u00fd7zXZ", "is compressed with xz" + UNPACK_HINT,

@@ -35,9 +35,9 @@ public final class FileSearch {
         try {
             BasicFileAttributes attributes = Files.readAttributes(path, BasicFileAttributes.class);
             if (attributes.isOther()) {
-                throw new OperatorNeededException(
-                        path
-                                + " is a pipe or a device; expected a regular file, since it is read twice. Save it to a file first");
+                throw new OperatorNeededException(path
+                        + " is a pipe or a device; a regular file is required, because the input is read twice. Save the"
+                        + " input to a file first");
             }
             List<ServerFiles> servers =
                     attributes.isDirectory() ? searchFolder(path, MAX_DEPTH) : List.of(fromFile(path));

@@ -185,8 +185,8 @@ public final class VerifiedServerData implements AutoCloseable {
                     && part.sha256() == null
                     && !splitter.facts().slotImports().isEmpty()) {
                 warnings.add(part.path()
-                        + " was saved while the server was importing slots, so the data of those slots is incomplete."
-                        + " Save a new snapshot after the migration has finished");
+                        + " was saved while the server was importing slots, so the data in those slots is incomplete. Save"
+                        + " a new snapshot after the migration has finished");
             }
         }
 

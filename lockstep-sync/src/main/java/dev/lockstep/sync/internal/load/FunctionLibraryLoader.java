@@ -92,7 +92,7 @@ final class FunctionLibraryLoader {
                 && findRestoreError(primaries, replacesAll ? Map.of() : targetLibraries, librariesByServer.get(0))
                         == null) {
             warn("The shards had conflicting function libraries (" + error
-                    + "). Only those of the first shard are loaded");
+                    + "). Only the first shard's libraries are loaded");
             librariesToLoad = librariesByServer.get(0);
             error = null;
         }

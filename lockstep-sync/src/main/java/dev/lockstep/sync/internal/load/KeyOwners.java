@@ -42,8 +42,8 @@ final class KeyOwners {
         List<VerifiedServerData> servers = files.servers();
         long keyCount = servers.stream().mapToLong(VerifiedServerData::keyCount).sum();
         if (keyCount * BYTES_PER_KEY > Runtime.getRuntime().maxMemory()) {
-            throw new OperatorNeededException("The files of several servers contain " + keyCount
-                    + " keys, and checking them for duplicates requires a heap of "
+            throw new OperatorNeededException("The files come from several servers and contain " + keyCount
+                    + " keys. Checking for duplicate keys requires a heap of "
                     + (((keyCount * BYTES_PER_KEY) >> 20) + 1) + " MB. Increase the Java heap with -Xmx");
         }
         // Read the servers' files in parallel. The resolver queries the target about renamed and module commands.

@@ -201,8 +201,8 @@ final class OpaqueCommandForwarder {
         byte[] body = scriptsBySha.get(evalsha.text(1).toLowerCase(Locale.ROOT));
         if (body == null) {
             throw new OperatorNeededException(
-                    "EVALSHA calls a script that no earlier command defines. Start a Redis server with this file, and"
-                            + " load its RDB snapshot instead");
+                    "EVALSHA calls a script that no earlier command defines. Start a Redis server from this file,"
+                            + " and load that server's RDB snapshot instead");
         }
         return evalsha.withArg(0, ascii("EVAL")).withArg(1, body);
     }

@@ -156,7 +156,7 @@ final class TargetPermissionProbe {
             return new OperatorNeededException(
                     "The load requires " + String.join(", ", commands.keySet()) + ", which " + primary.address()
                             + " rejects: " + commands.values().iterator().next()
-                            + ". Grant the target user these commands and access to the keys being loaded. If the"
+                            + ". Allow the target user to run these commands and to access the keys being loaded. If the"
                             + " commands are renamed or disabled, use another target");
         }
 

@@ -100,7 +100,7 @@ public record CopyMethod(Kind kind, String refusal) {
                 new Finding(
                         Weight.FAILS,
                         "This sync was started with PSYNC, which the source now rejects (" + refusal + ")",
-                        "Allow PSYNC again to resume. To start over key by key, delete sync's progress keys (prefix '"
+                        "To resume, re-enable PSYNC. To start over key by key, delete sync's progress keys (prefix '"
                                 + metadataKeys.prefix()
                                 + "') from the target. A key-by-key copy does not preserve the order of writes or the atomicity of"
                                 + " transactions");
@@ -108,8 +108,8 @@ public record CopyMethod(Kind kind, String refusal) {
                 new Finding(
                         Weight.FAILS,
                         "The source rejects the configured PSYNC command name (" + refusal + ")",
-                        "Correct --psync-command, or omit it to copy key by key. If the name differs between"
-                                + " nodes, specify each node's command name with --psync-command-at");
+                        "Correct --psync-command, or omit it to copy key by key. If PSYNC has different names on"
+                                + " different nodes, specify each node's command name with --psync-command-at");
         };
     }
 

@@ -169,7 +169,7 @@ public record InspectedDeployment(
                         Weight.FAILS,
                         "The source is itself a copy of the target, so every write would be replicated in an endless"
                                 + " loop. End the sync in the opposite direction first, with lockstep cut-over (add --source-lost"
-                                + " if its source is gone). If it has already ended, delete its leftover keys (prefix "
+                                + " if its source is gone). If that sync has already ended, delete its leftover keys (prefix "
                                 + copy.getKey().prefix()
                                 + ") from the source. Two-way sync works only with disjoint sets of keys",
                         "")));

@@ -256,7 +256,7 @@ final class PreflightChecks {
         if (!missing.isEmpty()) {
             warn(
                     "The source has modules that the target lacks: " + String.join(", ", missing)
-                            + ". Sync will fail at the first key that uses a data type of these modules",
+                            + ". Sync will fail at the first key that uses a data type from one of these modules",
                     "Load the modules on the target, or stop using them on the source. Using --exclude is not enough:"
                             + " it skips module keys, but does not filter module commands from the replication stream");
         }
@@ -435,7 +435,8 @@ final class PreflightChecks {
                     if (isPartialCopy) {
                         unchecked(
                                 message,
-                                "Sync will not start if any of them is among the keys selected for copying. " + advice);
+                                "Sync will not start if any existing key on the target is among those selected for copying. "
+                                        + advice);
                     } else {
                         fail(message, advice);
                     }
@@ -475,7 +476,7 @@ final class PreflightChecks {
             if (!server.config().containsKey("proto-max-bulk-len")) {
                 unchecked(
                         "Cannot read the value size limit of target server " + server.address()
-                                + " (CONFIG GET). If it rejects a value, the copy stops and reports the key",
+                                + " (CONFIG GET). If the server rejects a value, the copy stops and reports the key",
                         "");
             }
             for (String limit : List.of("proto-max-bulk-len", "client-query-buffer-limit")) {
@@ -484,8 +485,8 @@ final class PreflightChecks {
                     warn(
                             "Target server " + server.address() + " only accepts values of up to " + mib(bytes) + " ("
                                     + limit
-                                    + "). Sync will fail if a string exceeds this limit. Larger collections are split"
-                                    + " into multiple commands",
+                                    + "). Sync will fail if a string exceeds this limit. Collections that exceed the limit are written"
+                                    + " with multiple commands",
                             "Raise the limit to at least " + (DEFAULT_MAX_BULK_BYTES >> 20) + "mb");
                 }
             }

@@ -75,7 +75,7 @@ final class CopyProcesses implements AutoCloseable {
                 !isAnyRunning()
                         ? "No sync process is running, so this command cannot check whether the source"
                                 + " still accepts writes."
-                        : "Checking whether sync can reach the source. If sync has crashed or hangs, this takes"
+                        : "Checking whether sync can reach the source. If sync has crashed or is unresponsive, this takes"
                                 + " up to 10 s ...");
         long answeredNanos = startNanos;
         long heardNanos = startNanos;

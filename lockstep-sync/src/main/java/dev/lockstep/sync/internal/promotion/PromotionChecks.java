@@ -55,8 +55,8 @@ final class PromotionChecks {
         return processes.silentProcesses().stream()
                 .map(process -> "The " + process
                         + " is still syncing to the target and has not confirmed that the source is down, so the source"
-                        + " may still be accepting writes. The process may be too old, busy or not configured to respond."
-                        + " Stop that process, or add --ignore-live-source to skip this check")
+                        + " may still be accepting writes. The process may be busy, running an old version, or not"
+                        + " configured to respond. Stop that process, or add --ignore-live-source to skip this check")
                 .toList();
     }
 
@@ -84,14 +84,14 @@ final class PromotionChecks {
         for (TargetNode primary : primaries.all()) {
             if ("yes".equals(primary.connection().setting("import-mode"))) {
                 warnings.add("Target server " + primary.address()
-                        + " has import-mode yes, so it does not remove expired keys. Set import-mode to no");
+                        + " has import-mode set to yes, so it does not remove expired keys. Set import-mode to no");
             }
         }
         if (!selection.toString().equals(KeySelection.ALL.toString())) {
             warnings.add("The target was synced with key filters or mappings (" + selection
                     + "). Use the same options with 'lockstep verify'. Warning: syncing back to the original source"
-                    + " would delete its other keys, unless you select only the copied keys and reverse each mapping"
-                    + " (a=b becomes b=a)");
+                    + " would delete the keys there that were never copied. To avoid this, select only the copied keys"
+                    + " and reverse each mapping (a=b becomes b=a)");
         }
         target.shardsWithSlots().stream()
                 .flatMap(shard -> shard.replicas().stream())

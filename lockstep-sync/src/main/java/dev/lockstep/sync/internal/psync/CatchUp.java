@@ -231,8 +231,8 @@ final class CatchUp implements StreamApplier.Inspector {
             recordWriter.writePhase(ShardRecord.Phase.LIVE); // spares a promotion its scan
         }
         LOG.warn(
-                "Source shard {} has stopped sending data. Restored the original TTLs on the target, which sync"
-                        + " temporarily extends while it catches up",
+                "Source shard {} has stopped sending data. Sync had temporarily extended TTLs on the target"
+                        + " while catching up, and has now restored their original values",
                 session.shardNumber());
     }
 

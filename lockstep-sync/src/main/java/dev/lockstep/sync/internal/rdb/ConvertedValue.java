@@ -17,8 +17,8 @@ import java.util.stream.Collectors;
 public final class ConvertedValue {
 
     private static final String BLESS_DROPPED_WARNING =
-            "The source has keys that BLESS protects from eviction, but the target does not"
-                    + " support BLESS. The keys are copied without this protection";
+            "Some source keys are protected from eviction with BLESS, but the target does not support BLESS."
+                    + " The keys are copied without this protection";
 
     /** Receives the commands that build a value. */
     public interface CommandSink {

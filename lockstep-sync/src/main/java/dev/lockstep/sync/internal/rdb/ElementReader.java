@@ -102,8 +102,8 @@ final class ElementReader {
     }
 
     private OperatorNeededException noElements() {
-        return new OperatorNeededException("the value cannot be restored as it is, and sync cannot split "
-                + value.type() + " into elements. Leave the key out with --exclude.");
+        return new OperatorNeededException("the value cannot be restored as is, and sync cannot split " + value.type()
+                + " into elements. Leave the key out with --exclude.");
     }
 
     /** Returns a reader that reads a count, and then runs {@code part} that many times. */

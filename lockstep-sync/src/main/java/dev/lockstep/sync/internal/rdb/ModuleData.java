@@ -75,8 +75,8 @@ public final class ModuleData {
                         + " copied. Recreate them on the target with FT.DICTADD";
             default ->
                 "The source has auxiliary data of module type " + type
-                        + ". Sync copies the module's keys, but not this data, which is stored outside them. Set up"
-                        + " the module on the target the same way as on the source";
+                        + ". This data is not stored in keys, so sync does not copy it. The module's keys are copied. Set"
+                        + " up the module on the target the same way as on the source";
         };
     }
 }

@@ -4,8 +4,8 @@ package dev.lockstep.sync.internal.rdb;
 final class UnknownOpcodes {
 
     private static final String UPGRADE =
-            "Upgrade the source to a stable version, or delete the data written by the release"
-                    + " candidate, and restart the sync.";
+            "Upgrade the source to a stable version, or delete the data written by the release candidate."
+                    + " Then restart the sync.";
 
     private UnknownOpcodes() {}
 
@@ -19,9 +19,8 @@ final class UnknownOpcodes {
                                 + UPGRADE;
             case 242 ->
                 format.isValkey()
-                        ? "opcode 242, a command embedded in the snapshot. Sync does not support embedded commands"
-                                + " and did not request them, so a proxy may have done so. Connect to the source"
-                                + " directly."
+                        ? "opcode 242, a command embedded in the snapshot. Sync does not support or request embedded"
+                                + " commands; a proxy may have requested them. Connect to the source directly."
                         : unknown(code, format);
             case 246 -> "opcode 246, a function library written by a release candidate of Redis 7.0. " + UPGRADE;
             default -> unknown(code, format);

@@ -70,7 +70,7 @@ public final class ExistingKeys {
             throw new SyncException("The target already has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
                     + String.format(Locale.ROOT, "%,d", counter.keys) + (counter.keys == 1 ? " key" : " keys")
                     + ", such as '" + counter.example + "' (database " + counter.database + "), " + operation.origin
-                    + ". Existing keys are an error with --existing fail. "
+                    + ". With --existing fail, existing keys are not allowed. "
                     + (context.selection().isAll()
                             ? "Empty the target, or use --existing replace (deletes keys that are not in the source)"
                                     + " or --existing wipe (deletes all keys first)"

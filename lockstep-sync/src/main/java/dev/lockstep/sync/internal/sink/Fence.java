@@ -88,12 +88,11 @@ public final class Fence {
         for (TargetNode primary : fenceFormerWriters(writer)) {
             String refusal = usesPermits ? permits.enforce(writer, primary, writer.clientName()) : null;
             if (refusal != null) {
-                warnings.accept(
-                        "Target node " + primary.address()
-                                + " rejects CLIENT LIST or CLIENT KILL, and " + refusal
-                                + ". After a reconnect, a delayed write from the old connection may therefore be applied"
-                                + " twice or overwrite a newer value. Grant the target user +client|list and"
-                                + " +client|kill, or else +watch. If you cannot, run lockstep verify after each lost connection");
+                warnings.accept("Target node " + primary.address()
+                        + " rejects CLIENT LIST or CLIENT KILL, and " + refusal
+                        + ". After a reconnect, a delayed write from the old connection may therefore be applied twice or"
+                        + " overwrite a newer value. Grant the target user either +watch, or both +client|list and"
+                        + " +client|kill. If you cannot, run lockstep verify after each lost connection");
             }
         }
     }

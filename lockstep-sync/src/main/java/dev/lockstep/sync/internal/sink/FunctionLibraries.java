@@ -88,7 +88,7 @@ public final class FunctionLibraries {
             libraries = node.call("FUNCTION", "LIST").elements();
         } catch (OperatorNeededException e) {
             LOG.warn(
-                    "Cannot list the target's function libraries, so any that the source does not have will"
+                    "Cannot list the target's function libraries, so libraries that exist only on the target will"
                             + " not be deleted: {}",
                     e.getMessage());
             return names;

@@ -15,7 +15,7 @@ public final class DumpCost {
     public static final long REPORTED_COOLDOWN_NANOS = TimeUnit.MILLISECONDS.toNanos(250);
 
     public static final String ADVICE =
-            "To avoid this lag, split the key, or skip it with --exclude. A cut-over is not affected";
+            "To avoid this lag, split the key, or skip it with --exclude. The lag does not affect a cut-over";
 
     /** Limits DUMP of large keys to about 4% of the source's time. The margin to the documented 5% covers costs that are not measured. */
     private static final int COOLDOWN_FACTOR = 25;

@@ -57,7 +57,8 @@ enum ReplicaFitness {
             return "a Valkey bug in slot migration may have put some of its keys in the wrong database";
         }
         if (info.number("evicted_keys", 0) > 0) {
-            return "it has evicted keys (if that was before it became a replica, run CONFIG RESETSTAT on it)";
+            return "it has evicted keys (if the evictions happened before it became a replica, run CONFIG RESETSTAT"
+                    + " on the replica)";
         }
         return "0".equals(info.field("slave_read_only")) ? "it accepts writes (replica-read-only no)" : null;
     }

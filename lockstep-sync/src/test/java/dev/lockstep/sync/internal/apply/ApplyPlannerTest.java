@@ -111,7 +111,7 @@ class ApplyPlannerTest {
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContainingAll("database 16", "the target has only 16 databases");
         assertThatThrownBy(() -> plan(planner(CLUSTER), unit(1, RespCommand.of("INCR", "a"))))
-                .hasMessageContaining("database 0 only");
+                .hasMessageContaining("only database 0");
     }
 
     @Test

@@ -44,7 +44,7 @@ class EarlierLossNamesTest {
     void aRestoreSaysWhichLaterMomentMayBeBetter() {
         assertThat(MadeBackup.choice(folder).named(NAME, 0).warnings().toString())
                 .contains(
-                        "a later one may have more recent data",
+                        "may not be the last restore point before the data loss",
                         "980 keys; select it with --until 2026-01-05T10:00:02Z",
                         NAME + "#2");
     }

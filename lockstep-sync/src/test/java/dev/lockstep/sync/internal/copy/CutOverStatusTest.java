@@ -55,7 +55,7 @@ class CutOverStatusTest {
                 .isEqualTo(done(Duration.ofSeconds(5), Duration.ofSeconds(6)));
         assertThat(CutOverRequestSender.adjustForAge(report, Duration.ofSeconds(10))
                         .failure())
-                .contains("the write pause on the source has ended");
+                .contains("its write pause has since expired");
         CutOverStatus unpaused = done(Duration.ofSeconds(1), Duration.ZERO);
         assertThat(CutOverRequestSender.adjustForAge(unpaused, Duration.ofSeconds(40)))
                 .isEqualTo(unpaused);

@@ -22,6 +22,6 @@ class KeywiseChecksTest {
         assertThat(KeywiseChecks.check(
                         new ServerFacts(NodeAddress.parse("a:1"), info, Map.of(), null, null, 0, 0, all)))
                 .hasSize(warnings)
-                .allMatch(finding -> finding.message().contains("counts as an access"));
+                .allMatch(finding -> finding.message().contains("update the LRU and LFU statistics"));
     }
 }

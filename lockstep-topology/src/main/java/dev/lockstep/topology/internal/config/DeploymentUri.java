@@ -160,7 +160,8 @@ public record DeploymentUri(String uri) {
             return loginFromFile(user, "passwordFile", file);
         } else {
             throw invalidUri(
-                    "a password and passwordFile are mutually exclusive. To specify only a user, write user:@host");
+                    "an inline password cannot be combined with the passwordFile option. To specify only a user,"
+                            + " write user:@host");
         }
     }
 

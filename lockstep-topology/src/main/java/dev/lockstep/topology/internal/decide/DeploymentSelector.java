@@ -228,7 +228,7 @@ public final class DeploymentSelector {
                                     + ", which is reachable again. That deployment is missing the writes made"
                                     + " since Lockstep switched away from it"
                             : "switching to a different deployment at " + selected.addresses
-                                    + ", because all servers of the current one have been replaced or unreachable for "
+                                    + ", because every server in the current deployment has either been replaced or been unreachable for "
                                     + SILENCE.toSeconds()
                                     + " s. If this is not intended, correct the URI and restart this process");
             formerIds = knownIds;

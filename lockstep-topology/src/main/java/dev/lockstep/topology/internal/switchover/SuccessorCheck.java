@@ -65,7 +65,7 @@ final class SuccessorCheck {
             throw SwitchoverErrors.refused(
                     String.join("; ", objections)
                             + ". To proceed anyway, add --accept-differences (in Java: acceptDifferences). For a permanent"
-                            + " fix, see lockstep doctor. To fix this until the next restart, run these commands",
+                            + " fix, see lockstep doctor. For a temporary fix that lasts until the next restart, run these commands",
                     fixCommands);
         }
     }
@@ -112,9 +112,8 @@ final class SuccessorCheck {
                 boolean hasQuote = current.usersAndModules.usersWithQuotes().contains(user);
                 objections.add(message + ", and " + usageNote
                         + (hasQuote
-                                ? ". Copy this user only to a server that uses an aclfile: the user's ACL rules"
-                                        + " contain a quote character, so a server without an aclfile would fail to"
-                                        + " restart after CONFIG REWRITE"
+                                ? ". Copy this user only to a server that uses an aclfile. The user's ACL rules contain a quote"
+                                        + " character, so any other server would fail to restart after CONFIG REWRITE"
                                 : ""));
                 fixCommands.add(hasQuote ? ShellText.decision(copyCommand) : copyCommand);
             }

@@ -186,7 +186,7 @@ record SwitchoverDecision(
                         messagePrefix + "sentinel " + flagging.address() + " flags replica " + successor
                                 + " as down, although this host can reach the replica. Check the sentinel's network path to the"
                                 + " replica. If the replica rejects the sentinel's credentials (auth-user, auth-pass), copy the"
-                                + " primary's ACL users to it",
+                                + " primary's ACL users to the replica",
                         List.of(AclCommands.copyUsers(group.cli(), group.primary(), successor)));
             }
         }

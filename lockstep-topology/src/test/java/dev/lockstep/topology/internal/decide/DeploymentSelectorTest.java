@@ -186,7 +186,7 @@ class DeploymentSelectorTest {
         allAnswer = true;
 
         assertThat(switchesAt(theirs("a"), theirs("b"), theirs("c"))).isTrue();
-        assertThat(warnings).singleElement().asString().contains("Switching to the new deployment");
+        assertThat(warnings).singleElement().asString().contains("switching to a different deployment");
     }
 
     @Test

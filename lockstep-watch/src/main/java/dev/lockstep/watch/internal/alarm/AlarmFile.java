@@ -76,7 +76,10 @@ public final class AlarmFile {
         try {
             Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
         } catch (IOException e) {
-            LOG.debug("Cannot keep the unreadable alarm file as {}.damaged. A new file will replace it", file, e);
+            LOG.debug(
+                    "Cannot save the unreadable alarm file as {}.damaged. The unreadable file will be overwritten",
+                    file,
+                    e);
         }
         return new Content(FORMAT_VERSION, Map.of(), Map.of(), Map.of(), List.of());
     }

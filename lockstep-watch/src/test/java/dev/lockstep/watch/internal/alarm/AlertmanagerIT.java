@@ -118,7 +118,8 @@ class AlertmanagerIT {
         assertThat(AlarmDispatcher.sendTestAlarm(receivers, clock, line -> {})).isTrue();
         await().atMost(Watching.PATIENCE)
                 .untilAsserted(() -> assertThat(person.all("/commonAnnotations/summary"))
-                        .anyMatch(summary -> summary.contains(name + ": failover at main: the new primary is new:1"))
+                        .anyMatch(
+                                summary -> summary.contains(name + ": failover at main: new:1 was promoted to primary"))
                         .anyMatch(summary -> summary.startsWith("[test]")));
     }
 }

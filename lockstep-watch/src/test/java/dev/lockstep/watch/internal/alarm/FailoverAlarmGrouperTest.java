@@ -70,7 +70,7 @@ class FailoverAlarmGrouperTest {
         assertThat(requireNonNull(EventAlarm.of("shop", Findings.failover(0), Message.verbatim("slots 0-9"), 0))
                         .summary())
                 .isEqualTo(
-                        "[error] shop: failover at slots 0-9: the new primary is new:1, replacing old:1, which stopped responding."
+                        "[error] shop: failover at slots 0-9: new:1 was promoted to primary after old:1 stopped responding."
                                 + " The outage lasted 4.2 s. At least 77 bytes of writes were lost;"
                                 + " writes made before 1970-01-01T00:00:00Z were preserved");
     }
