@@ -12,6 +12,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import picocli.CommandLine;
 import picocli.CommandLine.Help;
@@ -27,8 +28,11 @@ import picocli.CommandLine.Model.UsageMessageSpec;
 final class HelpLayout {
     private static final int COMMAND_COLUMN_WIDTH = 12;
 
-    /** picocli wraps after a colon, even in HOST:PORT. This letter stands in for it during the layout. */
-    private static final String UNBREAKABLE_COLON = "þ";
+    /** picocli wraps after punctuation, even in HOST:PORT. During the layout, the letter at this distance stands in for such a sign. */
+    private static final int LETTER_OFFSET = 0x100;
+
+    private static final Pattern INNER_PUNCTUATION = Pattern.compile("\\p{Punct}(?=\\S)");
+    private static final Pattern STAND_IN = Pattern.compile("[\\x{100}-\\x{17f}]");
 
     private HelpLayout() {}
 
@@ -94,7 +98,7 @@ final class HelpLayout {
             Text[][] rows = standard.render(option, labels, scheme);
             for (Text[] row : rows) {
                 String description = row[row.length - 1].plainString();
-                row[row.length - 1] = scheme.text(description.replaceAll(":(?=\\S)", UNBREAKABLE_COLON));
+                row[row.length - 1] = scheme.text(shift(description, INNER_PUNCTUATION, LETTER_OFFSET));
             }
             return rows;
         };
@@ -104,9 +108,16 @@ final class HelpLayout {
                 help.colorScheme(), nameWidth, help.commandSpec().usageMessage().width());
         Help.Layout layout =
                 new Help.Layout(help.colorScheme(), table, unbreakable, help.createDefaultParameterRenderer());
-        return help.optionListExcludingGroups(
-                        options, layout, help.createDefaultOptionSort(), help.parameterLabelRenderer())
-                .replace(UNBREAKABLE_COLON, ":");
+        String list = help.optionListExcludingGroups(
+                options, layout, help.createDefaultOptionSort(), help.parameterLabelRenderer());
+        return shift(list, STAND_IN, -LETTER_OFFSET);
+    }
+
+    private static String shift(String text, Pattern characters, int offset) {
+        return characters
+                .matcher(text)
+                .replaceAll(match -> Matcher.quoteReplacement(
+                        Character.toString(match.group().charAt(0) + offset)));
     }
 
     /** Wraps the prose but not the indented lines: a long path to the command would break an example in the middle of a URI. */

@@ -107,7 +107,7 @@ final class AvailabilityRules {
         reporter.error(
                 Location.DEPLOYMENT,
                 problem,
-                NoPrimary.RISK,
+                fixes.isEmpty() ? Message.of("doctor.no-primary.discovery.risk") : NoPrimary.RISK,
                 fixes.isEmpty() ? FixText.of(Message.of("doctor.no-primary.discovery.fix")) : fixes);
     }
 

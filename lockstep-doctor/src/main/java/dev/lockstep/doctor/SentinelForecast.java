@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Message.Separator;
 import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
@@ -10,6 +11,9 @@ final class SentinelForecast {
 
     /** A sentinel pings once a second, so an older ping without a reply is not merely in flight. */
     private static final long IN_FLIGHT_MILLIS = 1_000;
+
+    /** The time that a sentinel needs at most to start a failover, or to learn the result of another's. */
+    private static final long START_MILLIS = 3_000;
 
     private static final long TILT_SECONDS = 30;
 
@@ -87,18 +91,32 @@ final class SentinelForecast {
                 .mapToLong(sentinel -> sentinel.masterFields().number("o-down-time", 0))
                 .max();
         long lateMillis = agreedMillis.orElse(-detectionMillis);
-        if (lateMillis <= FailoverForecast.OVERDUE_MILLIS) {
+        // A sentinel starts a failover as soon as the quorum agrees, unless it is waiting to retry one.
+        boolean awaitsRetry =
+                !inProgress && sentinels.size() >= facts.electorate().known() && agreedMillis.orElse(0) > START_MILLIS;
+        if (lateMillis <= FailoverForecast.OVERDUE_MILLIS && !awaitsRetry) {
             return FailoverForecast.withoutCandidate(shard)
-                    .or(() -> withoutSyncedCandidate(shard, detectionMillis))
+                    .or(() -> unsyncedCandidates(shard)
+                            .map(warning -> new FailoverForecast(
+                                    FailoverForecast.Kind.LOSES_DATA,
+                                    Message.join(
+                                            Separator.PERIOD,
+                                            Message.of(
+                                                    "doctor.failover.sentinel.eta",
+                                                    FailoverForecast.secondsUntilPromotion(detectionMillis)),
+                                            warning))))
                     .or(() -> Optional.of(expected(facts, inProgress, detectionMillis)));
         }
         if (agreedMillis.isEmpty() && sentinels.size() < quorum) {
             return Optional.of(UNDETECTED); // the sentinels that are out of reach may still see the primary
         }
         long retrySeconds = 2 * sentinels.get(0).masterFields().number("failover-timeout", 180_000) / 1_000;
+        Message detail = Message.join(
+                Separator.PERIOD,
+                Message.of("doctor.failover.sentinel.retry", retrySeconds),
+                unsyncedCandidates(shard).orElse(Message.EMPTY));
         return FailoverForecast.withoutCandidate(shard)
-                .or(() -> Optional.of(FailoverForecast.overdue(
-                        lateMillis, Message.of("doctor.failover.sentinel.retry", retrySeconds))));
+                .or(() -> Optional.of(FailoverForecast.overdue(lateMillis, detail)));
     }
 
     /** CKQUORUM also counts sentinels that reject vote requests. One of them can still lead the failover, with its own vote. */
@@ -109,18 +127,13 @@ final class SentinelForecast {
     }
 
     /** Unlike a cluster, sentinels promote a replica that has not synced since it started. */
-    private static Optional<FailoverForecast> withoutSyncedCandidate(ShardServers shard, long detectionMillis) {
+    private static Optional<Message> unsyncedCandidates(ShardServers shard) {
         List<Server> candidates = shard.replicas().stream()
                 .filter(replica -> replica.node().reachable() && replica.node().promotable())
                 .toList();
         long keys = candidates.stream().mapToLong(Server::keys).max().orElse(0);
         return candidates.stream().allMatch(Server::hasNeverSynced)
-                ? Optional.of(new FailoverForecast(
-                        FailoverForecast.Kind.LOSES_DATA,
-                        Message.of(
-                                "doctor.failover.sentinel.never-synced",
-                                FailoverForecast.secondsUntilPromotion(detectionMillis),
-                                Server.formatKeys(Math.max(0, keys)))))
+                ? Optional.of(Message.of("doctor.failover.sentinel.unsynced", Server.formatKeys(Math.max(0, keys))))
                 : Optional.empty();
     }
 

@@ -32,6 +32,7 @@ final class Given {
     private final List<Server> replicas = new ArrayList<>();
     private final List<Sentinel> sentinels = new ArrayList<>();
     private final Map<NodeAddress, String> nonVoting = new HashMap<>();
+    private boolean withRunIds;
     private final Map<String, SlotTable> maps = new HashMap<>();
     private List<SlotRange> slots = List.of(SlotRange.ALL);
     private final Set<NodeAddress> open = new HashSet<>();
@@ -217,14 +218,14 @@ final class Given {
         QueryStatus answers = problem == null
                 ? new QueryStatus(where, Map.of())
                 : QueryStatus.allFailed(where, Message.verbatim(problem));
-        sentinels.add(new Sentinel(
-                view,
-                primaryNamed,
-                cli,
-                answers,
-                new Fields(Map.of("run_id", "run-" + address.port())),
-                fields(usual, group),
-                noQuorum));
+        Fields info = withRunIds ? new Fields(Map.of("run_id", "run-" + address.port())) : Fields.NONE;
+        sentinels.add(new Sentinel(view, primaryNamed, cli, answers, info, fields(usual, group), noQuorum));
+        return this;
+    }
+
+    /** The sentinels that are added from now on report a run ID. */
+    Given withRunIds() {
+        withRunIds = true;
         return this;
     }
 

@@ -74,7 +74,10 @@ class RulesTest {
 
     @Test
     void sentinels_that_know_too_few_peers_are_a_note() {
-        Given given = Given.group().replica(info(), settings()).primary(info(), settings());
+        Given given = Given.group()
+                .replica(info(), settings())
+                .primary(info(), settings())
+                .withRunIds();
         for (int i = 0; i < 3; i++) {
             given.sentinel("", "10.0.0.1", "master", null, 1);
         }

@@ -59,6 +59,23 @@ class SentinelForecastTest {
     }
 
     @Test
+    void sentinelsThatAgreeButDoNotFailOverAreWaitingToRetry() {
+        Given given = Given.group()
+                .silentPrimary()
+                .replica(info("master_link_status", "down", "master_link_down_since_seconds", "-1"), settings());
+
+        assertThat(sentinels(given, "", "s_down,o_down,master", "s-down-time", "9000", "o-down-time", "9000")
+                        .cure("no-primary")
+                        .lines()
+                        .findFirst()
+                        .orElseThrow())
+                .contains(
+                        "is 9 s overdue",
+                        "wait up to 360 s between attempts",
+                        "Back up the failed primary's data files");
+    }
+
+    @Test
     void aFailoverIsLateByTheTimeSinceTheQuorumAgreed() {
         String flags = "s_down,o_down,master,failover_in_progress";
         assertWaits(

@@ -15,7 +15,7 @@ class CacheSpecTest {
         CacheSpec<String> always = SPEC.refreshAhead(Duration.ofMinutes(54));
         assertThatThrownBy(always::validate)
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContainingAll("refreshAhead (3240 s)", "expiry (3600 s)");
+                .hasMessageContainingAll("refreshAhead (3240 s)", "expiry (1 h)");
         assertThatCode(always.expiry(Duration.ofHours(2))::validate).doesNotThrowAnyException();
 
         CacheSpec<String> slow = SPEC.near(100, Duration.ofMillis(51));

@@ -176,7 +176,7 @@ class DeploymentTest {
         assertThat(credentials(uri).getPassword()).containsExactly("changed".toCharArray());
 
         assertThatThrownBy(() -> parse("redis://:pw@h?passwordFile=" + sentinel))
-                .hasMessageContainingAll("mutually exclusive", "write user:@host");
+                .hasMessageContainingAll("cannot be combined with the passwordFile option", "write user:@host");
         assertThatThrownBy(() -> parse("redis://h?passwordFile=" + data)).hasMessageContaining("is empty");
     }
 

@@ -98,7 +98,7 @@ class ConfigOptionTest {
             exclude: [a:* b:*]   | exclude appears to contain several values
             databases: 0、1      | databases has an invalid value
             exclude: “a:*”       | exclude begins with a typographic quote
-            exclude: "\\xff*"     | exclude has \\x in double quotes
+            exclude: "\\xff*"     | exclude contains \\x inside double quotes
             """)
     void aMistakeIsNamedWithItsLineAndNoSecret(String line, String message) throws IOException {
         String file = file(PAIR + line + "\n");

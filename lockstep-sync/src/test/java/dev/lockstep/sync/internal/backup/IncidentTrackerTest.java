@@ -185,7 +185,7 @@ class IncidentTrackerTest {
                         .named(listed.get(0).moment(), 0)
                         .warnings()
                         .toString())
-                .contains("earliest candidate", listed.get(1).moment(), "9,970 keys");
+                .contains("this is the earliest", listed.get(1).moment(), "9,970 keys");
         assertThat(MadeBackup.data(MadeBackup.choice(folder).named(listed.get(2).moment(), 0)))
                 .endsWith("sudden;");
 
