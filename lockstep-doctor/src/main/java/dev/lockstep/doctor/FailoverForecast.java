@@ -35,7 +35,7 @@ record FailoverForecast(Kind kind, Message advice) {
     static final long OVERDUE_MILLIS = 15_000;
 
     /** INFO counts whole seconds, and the servers are queried at different moments. */
-    private static final long LINK_SLACK_MILLIS = 2_000;
+    static final long LINK_SLACK_MILLIS = 2_000;
 
     /** Empty if the shard has a primary, or if no failure detector could be queried, as without Sentinel or Cluster. */
     static Optional<FailoverForecast> of(ObservedFacts facts, ShardServers shard) {
@@ -93,7 +93,9 @@ record FailoverForecast(Kind kind, Message advice) {
         return switch (finding.code()) {
             case "replica-behind" -> own != Kind.UNDETECTED;
             case "wrong-role" -> own == Kind.EXPECTED;
-            case "sentinel-doubts", "cluster-down" -> kinds.values().stream().anyMatch(kind -> kind != Kind.UNDETECTED);
+            case "sentinel-doubts" -> kinds.values().stream().anyMatch(kind -> kind != Kind.UNDETECTED);
+            // A lasting outage of one shard stops all the others, which the operator must know.
+            case "cluster-down" -> kinds.containsValue(Kind.EXPECTED) && !kinds.containsValue(Kind.BLOCKED);
             case "sentinel-differs", "disputed-slots" -> kinds.containsValue(Kind.EXPECTED);
             default -> false;
         };

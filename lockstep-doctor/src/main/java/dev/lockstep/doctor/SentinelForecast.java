@@ -81,6 +81,9 @@ final class SentinelForecast {
         if (lacksVotes(facts, quorum)) {
             return Optional.of(FailoverForecast.impossible(Message.of("doctor.failover.sentinel.no-votes")));
         }
+        if (sentinels.stream().allMatch(sentinel -> skipsAllReplicas(sentinel, shard))) {
+            return Optional.of(FailoverForecast.impossible(Message.of("doctor.failover.sentinel.link-down")));
+        }
         long detectionMillis = sentinels.stream()
                 .mapToLong(SentinelForecast::millisUntilDown)
                 .sorted()
@@ -124,6 +127,21 @@ final class SentinelForecast {
         int nonVoting = facts.trials().nonVotingSentinels().size();
         int known = facts.electorate().known();
         return nonVoting > 0 && known - nonVoting + 1 < Math.max(quorum, known / 2 + 1);
+    }
+
+    /** A sentinel skips a replica that lost its link over ten times down-after-milliseconds before it flagged the primary. */
+    private static boolean skipsAllReplicas(Sentinel sentinel, ShardServers shard) {
+        Fields master = sentinel.masterFields();
+        long limitMillis = master.number("s-down-time", 0)
+                + 10 * master.number(Sentinel.DOWN_AFTER, 0)
+                + FailoverForecast.LINK_SLACK_MILLIS;
+        return hasFlag(sentinel, "s_down")
+                && FailoverForecast.withoutCandidate(shard).isEmpty()
+                && shard.replicas().stream()
+                        .filter(replica ->
+                                replica.node().reachable() && replica.node().promotable())
+                        .allMatch(replica ->
+                                1_000 * replica.info().number("master_link_down_since_seconds", 0) > limitMillis);
     }
 
     /** Unlike a cluster, sentinels promote a replica that has not synced since it started. */

@@ -28,9 +28,8 @@ class SentinelForecastTest {
 
     private static void assertWaits(Given given, String advice) {
         assertThat(given.cure("no-primary"))
-                .isEqualTo(
-                        "Wait. " + advice
-                                + ". Do not restart the failed primary before the failover ends: without an AOF, it would roll back its replicas");
+                .isEqualTo("Wait. " + advice + ". Do not restart the failed primary before the failover ends:"
+                        + " without an AOF, it would roll back its replicas");
         assertThat(given.found())
                 .filteredOn(finding -> !finding.awaitsFailover())
                 .singleElement()
@@ -73,6 +72,16 @@ class SentinelForecastTest {
                         "is 9 s overdue",
                         "wait up to 360 s between attempts",
                         "Back up the failed primary's data files");
+    }
+
+    @Test
+    void replicasThatWereDisconnectedLongBeforeAreNotPromoted() {
+        Given given = Given.group()
+                .silentPrimary()
+                .replica(info("master_link_status", "down", "master_link_down_since_seconds", "60"), settings());
+
+        assertThat(sentinels(given, "", "s_down,master", "s-down-time", "1000").cure("no-primary"))
+                .startsWith("Automatic failover is not possible: the replicas have been disconnected for too long");
     }
 
     @Test

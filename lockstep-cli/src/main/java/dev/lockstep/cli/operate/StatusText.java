@@ -65,7 +65,7 @@ final class StatusText {
         lines.add(new AttributedString(escape.apply(status.uri()) + "  at " + status.observedAt()));
         if (status.isCluster()) {
             lines.add(new AttributedString(formatNumber((long) status.coveredSlots(), "") + " of "
-                    + formatNumber((long) DeploymentStatus.SLOTS, "") + " slots are covered"));
+                    + formatNumber((long) DeploymentStatus.SLOTS, "") + " slots are assigned"));
         }
         if (status.backup() != null) {
             lines.add(new AttributedString(escape.apply(status.backup().summary())));

@@ -411,7 +411,7 @@ class StatusIT {
             assertThat(text.out())
                     .doesNotContain("s3cret", "WARNING", "ERROR")
                     .startsWith(cluster.maskedUri())
-                    .contains("16,384 of 16,384 slots are covered", "  slots 0-5460 (5,461), epoch ", "  no slots, ");
+                    .contains("16,384 of 16,384 slots are assigned", "  slots 0-5460 (5,461), epoch ", "  no slots, ");
             cluster.servers()
                     .forEach(server -> assertThat(text.out()).contains(" 127.0.0.1:" + server.port() + "  up "));
         }

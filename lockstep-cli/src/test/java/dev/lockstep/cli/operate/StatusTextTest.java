@@ -315,7 +315,7 @@ class StatusTextTest {
                 null);
         assertThat(StatusText.lines(status)).map(AttributedString::toString).containsExactly("""
                 redis-cluster://10.0.0.1:7000  at 2026-11-22T12:00:00.123456Z
-                16,379 of 16,384 slots are covered
+                16,379 of 16,384 slots are assigned
                 ERROR: no shard owns slots 100-102
                 WARNING: no primary answers of it
                   Restart the primary

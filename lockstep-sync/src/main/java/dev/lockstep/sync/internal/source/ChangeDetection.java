@@ -117,7 +117,8 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
                         + (certain
                                 ? ""
                                 : ". Cannot check whether the source's notify-keyspace-events includes E and A. As a precaution,"
-                                        + " sync also rescans all keys continuously until it has confirmed that the events cover all changes");
+                                        + " sync also rescans all keys continuously"
+                                        + " until it has confirmed that the events cover all changes");
             case NONE ->
                 "Changed keys cannot be detected (" + fallbackReason
                         + "), so all keys are rescanned continuously, and the target lags by one full scan";
