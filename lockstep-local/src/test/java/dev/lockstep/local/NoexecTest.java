@@ -95,7 +95,7 @@ class NoexecTest {
     @Test
     void aGivenFileThatMayNotBeRunFromThereIsNotSaidToLackItsMode() throws Exception {
         assertThat(find(List.of("tmp"), dir.resolve("tmp/redis-server").toString()))
-                .contains("noexec", "Copy it")
+                .contains("noexec", "Copy the binary")
                 .doesNotContain("chmod");
     }
 }

@@ -19,6 +19,9 @@ import java.util.regex.Pattern;
 @SuppressWarnings("InvalidBlockTag")
 public final class ShellText {
 
+    /** A line that begins with this is a syntax error in any shell, so it needs no quotes. */
+    public static final String GUTTER = "| ";
+
     private static final String DECISION_PREFIX = "# ";
     private static final String ESCAPED_DECISION_PREFIX = DECISION_PREFIX + "eval ";
 
@@ -59,6 +62,11 @@ public final class ShellText {
     /** Removes control characters. In a server's text, a line break or a key such as Ctrl-U could start a command. */
     public static String oneLine(String text) {
         return text.replaceAll("\\p{Cc}+", " ");
+    }
+
+    /** Any text on one line after a {@link #GUTTER}. */
+    public static String behindGutter(String text) {
+        return GUTTER + oneLine(text);
     }
 
     /** Any text on one line, and in quotes if a shell would act on a part of it. Its first word must not be a program's name. */

@@ -1,4 +1,9 @@
 package dev.lockstep.topology;
+import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import java.nio.charset.StandardCharsets;
+import java.net.Socket;
+import java.io.IOException;
 
 import static dev.lockstep.topology.Watched.at;
 import static dev.lockstep.topology.Watched.until;
@@ -96,6 +101,20 @@ class SentinelSwitchoverIT {
                 action.run();
             }
         };
+    }
+
+    @Test
+    void a_blocked_worker_is_disconnected_as_by_a_sentinel() throws IOException {
+        try (Socket worker = new Socket(primary.host(), primary.port())) {
+            worker.setSoTimeout(60_000);
+            worker.getOutputStream().write("AUTH data-secret\r\nBRPOP jobs 0\r\n".getBytes(StandardCharsets.US_ASCII));
+            await().until(() -> String.valueOf(primary.command("CLIENT", "LIST")).contains("cmd=brpop"));
+            assumeTrue(String.valueOf(primary.command("CLIENT", "LIST")).contains(" resp="), "needs Redis 7.0");
+
+            assertThat(switchTo(null).remarks()).isEmpty();
+
+            assertThat(worker.getInputStream().readAllBytes()).asString().isEqualTo("+OK\r\n");
+        }
     }
 
     @Test

@@ -46,9 +46,9 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
                 case "FAILS" -> "FAILS    ";
                 default -> "warning  ";
             };
-            // inert() makes the text harmless if it is pasted into a shell.
-            output.line(weight
-                    + ShellText.inert(finding.seen() + (finding.advice().isEmpty() ? "" : ". " + finding.advice())));
+            // Either form is harmless if it is pasted into a shell.
+            String text = finding.seen() + (finding.advice().isEmpty() ? "" : ". " + finding.advice());
+            output.line(Output.isTerminal(1) ? ShellText.behindGutter(weight + text) : weight + ShellText.inert(text));
         }
         long failures = findings.stream()
                 .filter(finding -> finding.weight().equals("FAILS"))

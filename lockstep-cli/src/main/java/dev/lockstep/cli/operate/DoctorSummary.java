@@ -1,4 +1,5 @@
 package dev.lockstep.cli.operate;
+import static dev.lockstep.topology.ShellText.GUTTER;
 
 import static org.jline.utils.AttributedStyle.BOLD;
 import static org.jline.utils.AttributedStyle.DEFAULT;
@@ -32,7 +33,6 @@ final class DoctorSummary {
     private static final int MAX_LINES = 20;
 
     private static final int MAX_PROBLEMS = 3;
-    private static final String GUTTER = "| ";
     private static final String INDENT = "  ";
 
     private final int columns;

@@ -147,7 +147,8 @@ public final class FailureHandler
         if (common.isService()) {
             LoggerFactory.getLogger(FailureHandler.class).error("{}", messageOf(failure));
         } else {
-            err.println("lockstep: " + makeShellSafe(messageOf(failure)));
+            String message = messageOf(failure);
+            err.println(Output.isTerminal(2) ? forTerminal(message) : "lockstep: " + makeShellSafe(message));
         }
         if (common.isDebug()) {
             failure.printStackTrace(err);
@@ -172,6 +173,18 @@ public final class FailureHandler
                         .skip(1)
                         .map(line -> "\n" + (isForShell(line) ? line : ShellText.remark(line.strip())))
                         .collect(Collectors.joining());
+    }
+
+    /** As {@link #makeShellSafe}, for a person: behind a gutter, no line runs if it is pasted, and none needs quotes. */
+    public static String forTerminal(String message) {
+        String text = "lockstep: " + message;
+        if (text.lines().noneMatch(FailureHandler::isForShell)) {
+            return text;
+        }
+        return text.lines()
+                .map(line -> ShellText.isDecision(line.strip()) ? "  # " + ShellText.commandOf(line.strip()) : line)
+                .map(ShellText::behindGutter)
+                .collect(Collectors.joining("\n"));
     }
 
     /** Whether the line is an indented shell command, either runnable or commented out for the operator to enable (a "decision"). */

@@ -172,6 +172,8 @@ class PastedReportsIT {
         assertThat(StatusText.terminalLines(status(finding), 100))
                 .map(Object::toString)
                 .contains("| ERROR: the primary's AOF is off (appendonly no); enable it");
+        assertThat(FailureHandler.forTerminal("Refused (why); run:\n  " + ShellText.decision("lockstep 'a|b'")))
+                .isEqualTo("| lockstep: Refused (why); run:\n|   # lockstep 'a|b'");
     }
 
     /** A script ends at its first syntax error, so each line gets a subshell. */

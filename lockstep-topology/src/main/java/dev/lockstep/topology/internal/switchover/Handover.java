@@ -281,6 +281,7 @@ final class Handover {
 
     private void demoteOldPrimary(NodeAddress newPrimary) {
         NodeAddress announced = group.announcedAddress(newPrimary);
+        disconnectBlockedClients();
         RedisException failure = context.retry(DEMOTION_TIMEOUT, () -> makeReplicaOf(oldPrimary, announced));
         if (failure != null) {
             throw abortKeepingWritesPaused(
@@ -298,6 +299,15 @@ final class Handover {
         String periodSeconds = originalPingPeriodSeconds;
         if (periodSeconds != null) {
             context.retry(DEMOTION_TIMEOUT, () -> setPingPeriod(periodSeconds)); // before CONFIG REWRITE
+        }
+    }
+
+    private void disconnectBlockedClients() {
+        try {
+            BlockedClients.disconnect(oldPrimary);
+        } catch (RedisException e) {
+            remarks.add("Cannot disconnect the clients in blocking commands such as BRPOP: " + e.getMessage()
+                    + ". They get an UNBLOCKED error instead; check that your queue workers are still running");
         }
     }
 
