@@ -182,8 +182,8 @@ final class ClientRuntime {
         return primary == null
                 ? null
                 : "primary " + primary
-                        + " may have been replaced in a failover: its role has been unconfirmed for longer than"
-                        + " down-after-milliseconds. Confirmation requires a majority of the sentinels or all replicas";
+                        + " may have been replaced in a failover, because neither a majority of the sentinels nor all"
+                        + " replicas have confirmed its role within down-after-milliseconds";
     }
 
     private synchronized void logIsolation() {
@@ -196,7 +196,7 @@ final class ClientRuntime {
                     isolation,
                     deployment.holdWhenIsolated()
                             ? "Calls are held until the primary is confirmed"
-                            : "Until the primary is confirmed, reads may be stale and writes may be lost. To hold calls"
+                            : "Meanwhile, reads may be stale and writes may be lost. To hold calls"
                                     + " instead, set lockstep.hold-when-isolated=true with Spring Boot, or holdWhenIsolated=yes in"
                                     + " the URI");
         } else if (isolation == null && isolationLogged) {

@@ -225,7 +225,7 @@ public final class Lockstep implements AutoCloseable {
             try {
                 watcher.awaitTopology();
             } catch (TopologyException e) {
-                throw new NoPrimaryException("Cannot open a Pub/Sub connection: " + e.getMessage());
+                throw new NoPrimaryException("Cannot open a Pub/Sub connection. " + e.getMessage());
             }
         }
     }

@@ -93,7 +93,9 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
         return "Shard " + shard + " may have lost "
                 + (confirmedToo ? "earlier writes" : "up to " + Plural.of(forgotten, "earlier write"))
                 + "; the affected keys are unknown. This can happen when a server restarts with older data"
-                + (confirmedToo ? ", or when a replica is promoted soon after a slot migration" : "");
+                + (confirmedToo
+                        ? ", or when a replica is promoted soon after a slot migration"
+                        : ", or when a primary fails with more unreplicated writes than Lockstep can track");
     }
 
     /** The words before "lost", such as "2 writes were" or "1 write may have been". */

@@ -26,14 +26,18 @@ public final class PartlyFailedException extends RedisException {
     }
 
     private static String formatMessage(String command, int parts, List<Failure> failures) {
+        boolean several = failures.size() > 1;
         return command + " was split across cluster slots or shards, and " + failures.size() + " of " + parts
                 + (parts == 1 ? " part" : " parts") + " failed"
-                + (failures.size() < parts ? ". The remaining parts were executed" : "") + ". The command failed for "
+                + (failures.size() < parts ? ". The remaining parts were executed" : "")
+                + (several ? ". Failed parts: " : ". Failed part: ")
                 + failures.stream()
                         .limit(3)
-                        .map(failure -> failure.about() + ": " + failure.why().getMessage())
-                        .collect(Collectors.joining("; "))
-                + (failures.size() > 3 ? "; …" : "");
+                        .map(failure -> "[" + failure.about() + "]")
+                        .collect(Collectors.joining(", "))
+                + (failures.size() > 3 ? " and " + (failures.size() - 3) + " more" : "")
+                + (several ? ". See failures() for all errors. The first of these parts" : ". That part")
+                + " reported \"" + failures.get(0).why().getMessage() + "\"";
     }
 
     /** The parts that failed, in the order of their first keys. */

@@ -119,6 +119,6 @@ class ReplicaPreferenceIT {
     void anotherTextIsRefused(String text) {
         assertThatThrownBy(() -> Lockstep.builder("redis://127.0.0.1").preferReplicas(text))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageContainingAll("'" + text + "'", "expected subnet:");
+                .hasMessageContainingAll("'" + text + "'", "expected a value such as 'subnet:");
     }
 }

@@ -65,7 +65,9 @@ public final class CopyReport {
                 + Formats.number(result.settings().rate()) + " per second · "
                 + Formats.number(result.settings().keys())
                 + " initial keys · "
-                + (result.settings().members() > 1 ? result.faultCounts() + " · each sync process" : "sync")
+                + (result.settings().members() > 1
+                        ? "faults: " + result.faultCounts() + " · each sync process"
+                        : "the sync process")
                 + " runs in its own JVM, with a simulated network latency of "
                 + CopyResult.describe(result.distances());
     }

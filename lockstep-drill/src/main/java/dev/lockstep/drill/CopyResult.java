@@ -194,8 +194,8 @@ public record CopyResult(
             route += " with " + settings.members() + " sync processes";
         }
         String summary = Plural.of(figures.writes(), "write") + rate + ", " + Plural.of(struck.size(), "fault")
-                + " and " + Plural.of(kills.size(), "kill") + " of the sync process (" + killsInFullCopy()
-                + " during the full copy)";
+                + " and " + Plural.of(kills.size(), "kill") + " of the sync process"
+                + (kills.isEmpty() ? "" : " (" + killsInFullCopy() + " during the full copy)");
         return switch (verdict.kind()) {
             case VALID ->
                 "Sync from " + route + ": the target matches the source (" + Plural.of(figures.keys(), "key")
@@ -255,7 +255,8 @@ public record CopyResult(
                     .append(faultCounts())
                     .append("; ")
                     .append(figures.fullCopies())
-                    .append(" full copies across all sync processes\n");
+                    .append(figures.fullCopies() == 1 ? " full copy" : " full copies")
+                    .append(" across all sync processes\n");
         }
         findings.forEach(finding -> {
             text.append("  ").append(finding.label()).append(": ");

@@ -62,9 +62,10 @@ public record DatabaseDrillSettings(
         for (FaultKind fault : faults) {
             DrillSettings.require(
                     FaultTable.of(fault).appliesTo(topology),
-                    fault.id() + " is not supported with --topology " + topology.id());
+                    "The fault " + fault.id() + " is not supported with --topology " + topology.id());
             DrillSettings.require(
-                    !FaultTable.of(fault).has(Trait.CLIENT_DRILL_ONLY), fault.id() + " requires --workload client");
+                    !FaultTable.of(fault).has(Trait.CLIENT_DRILL_ONLY),
+                    "The fault " + fault.id() + " requires --workload client");
         }
         faults = EnumSet.copyOf(faults);
     }

@@ -110,8 +110,8 @@ public record DatabaseResult(
         return switch (verdict.kind()) {
             case VALID -> "Lockstep's caches met their consistency guarantees: " + summary + "." + describeRecovery();
             case INVALID ->
-                "Lockstep's caches violated their consistency guarantees in a drill with " + summary + ". Violations: "
-                        + String.join("; ", verdict.reasons()) + ".";
+                "Lockstep's caches violated their consistency guarantees in a drill with " + summary + " ("
+                        + String.join("; ", verdict.reasons()) + ").";
             case UNKNOWN -> "The drill is inconclusive: " + verdict.reasons().get(0) + ".";
         };
     }
@@ -290,7 +290,9 @@ public record DatabaseResult(
     }
 
     private static String formatRecoveryTime(DatabaseOutage outage, long recoveredNanos) {
-        return recoveredNanos == DatabaseOutage.NEVER ? "never" : Formats.millis(recoveredNanos - outage.healedNanos());
+        return recoveredNanos == DatabaseOutage.NEVER
+                ? "no recovery"
+                : Formats.millis(recoveredNanos - outage.healedNanos());
     }
 
     /** One sentence for each fault of a pod. */

@@ -127,7 +127,7 @@ public record DrillSettings(
         for (FaultKind fault : faults) {
             require(
                     FaultTable.of(fault).appliesTo(topology),
-                    fault.id() + " is not supported with --topology " + topology.id());
+                    "The fault " + fault.id() + " is not supported with --topology " + topology.id());
         }
         require(
                 (endpoint != null) == (topology == Topology.ENDPOINT),

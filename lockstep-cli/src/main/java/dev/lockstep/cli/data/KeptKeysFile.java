@@ -10,7 +10,9 @@ import java.io.Writer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
@@ -67,8 +69,17 @@ final class KeptKeysFile implements Closeable {
     }
 
     private String writeErrorMessage(IOException e) {
-        return "Cannot write the --kept-keys file " + path + " (" + e.getClass().getSimpleName() + ": " + e.getMessage()
-                + "). Choose a writable directory with enough free space";
+        return "Cannot write the --kept-keys file " + path + ": " + describe(e)
+                + ". Choose a writable directory with enough free space";
+    }
+
+    private String describe(IOException e) {
+        if (!(e instanceof NoSuchFileException || e instanceof AccessDeniedException)) {
+            return String.valueOf(e.getMessage());
+        }
+        // These two have only a path as their message. It may be that of the temporary file.
+        return (e instanceof NoSuchFileException ? "no such directory" : "permission denied")
+                + (path.toString().equals(e.getMessage()) ? "" : " for " + e.getMessage());
     }
 
     void add(KeptKey key) {

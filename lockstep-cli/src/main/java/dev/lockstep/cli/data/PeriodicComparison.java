@@ -135,7 +135,11 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
         if (example == null) {
             LOG.info("{}", text);
         } else {
-            LOG.warn("{}. Example: {}. Run '{} verify' to list the differences", text, example, Output.commandName());
+            LOG.warn(
+                    "{}. First difference: {}. Run '{} verify' to list the differences",
+                    text,
+                    example,
+                    Output.commandName());
         }
     }
 

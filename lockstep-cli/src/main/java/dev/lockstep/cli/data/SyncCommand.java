@@ -475,8 +475,8 @@ public final class SyncCommand implements Callable<Integer> {
                     output.isJson() ? text -> {} : output::line);
         } catch (TopologyException e) { // not a failure to connect: the copy was already running
             throw new SyncException(
-                    "Cannot compare source and target: " + e.getMessage()
-                            + ". The cut-over was aborted, and the source accepts writes. Run the command again",
+                    "The cut-over was aborted because source and target could not be compared. " + e.getMessage()
+                            + ". The source accepts writes. Run the command again",
                     e);
         }
         return report(

@@ -292,7 +292,7 @@ final class DrillOptions {
     }
 
     private void rejectSyncOptions() {
-        String advice = workload() == Workload.CLIENT ? "add --workload " + Workload.SYNC.id() : "remove the option";
+        String advice = workload() == Workload.CLIENT ? "use --workload " + Workload.SYNC.id() : "remove the option";
         rejectIfSet("--source", source, advice);
         rejectIfSet("--target", target, advice);
         rejectIfSet("--members", members, advice);
@@ -306,7 +306,7 @@ final class DrillOptions {
         rejectIfSet("--demo", demo ? true : null, "remove the option");
         rejectIfSet("--topology", topology, "use --source and --target");
         rejectIfSet("--endpoint", endpoint, "remove the option");
-        rejectIfSet("--threads", threads, "this workload has a single writer thread");
+        rejectIfSet("--threads", threads, "this workload has a single writer thread, so remove the option");
         rejectIfSet("--timeout", timeout, "remove the option");
         CopyDrillSettings settings = CopyDrillSettings.random(seed == null ? 1 : seed);
         if (faults != null) {

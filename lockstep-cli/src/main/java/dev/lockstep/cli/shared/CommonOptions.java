@@ -112,7 +112,9 @@ public final class CommonOptions {
                     "The password in the URI is visible to other users in the process list. Set " + variables
                             + " instead, or use a URI option that reads it from a file (passwordFile, sentinelPasswordFile or"
                             + " keyPasswordFile)"
-                            + (command.findOption("--config") == null ? "" : ", or move the URI to a --config file"));
+                            + (command.findOption("--config") == null
+                                    ? ""
+                                    : ". You can also move the URI to a --config file"));
         }
     }
 

@@ -161,31 +161,32 @@ final class ConfigFile {
 
     private String scalarValue(String key, Node value, String yaml) {
         String label = labels.apply(key);
+        String option = describeOption(key);
         if (value instanceof MappingNode && label.contains("=")) {
             throw invalid(
                     value.getStartMark(),
-                    key + " has a nested 'name: value' entry; expected 'name=value', in a list such as ['"
+                    option + " has a nested 'name: value' entry; expected 'name=value', in a list such as ['"
                             + label.replaceFirst("^\\[(\\w+=)]", "$1") + "']");
         }
         if (!(value instanceof ScalarNode scalar)) {
             throw invalid(
                     value.getStartMark(),
-                    key + " has a nested value; expected a string or a list of strings. " + QUOTING_ADVICE);
+                    option + " has a nested value; expected a string or a list of strings. " + QUOTING_ADVICE);
         }
         if (scalar.getValue().isEmpty()
                 || (scalar.isPlain() && scalar.getValue().matches("~|null|Null|NULL"))) {
-            throw invalid(value.getStartMark(), key + " has no value; set one or remove the line");
+            throw invalid(value.getStartMark(), option + " has no value; set one or remove the line");
         }
         if (scalar.isPlain() && scalar.getValue().matches("(?s)[‘’“”„].*")) {
-            throw invalid(value.getStartMark(), key + " begins with a typographic quote; expected 'straight quotes'");
+            throw invalid(
+                    value.getStartMark(), option + " begins with a typographic quote; expected 'straight quotes'");
         }
         if (scalar.getScalarStyle() == ScalarStyle.DOUBLE_QUOTED
                 && sourceText(value, yaml).replace("\\\\", "").contains("\\x")) {
             throw invalid(
                     value.getStartMark(),
-                    key
-                            + " contains \\x inside double quotes, which YAML reads as a Unicode character. For a raw byte,"
-                            + " use single quotes");
+                    option + " contains \\x inside double quotes, which YAML reads as a Unicode character. For a raw"
+                            + " byte, use single quotes");
         }
         return isQuoted(value) ? scalar.getValue() : scalar.getValue().strip(); // YAML ends a block with a line break
     }
@@ -199,6 +200,11 @@ final class ConfigFile {
                         + " contains the full-width character " + sign.group(1)
                         + " (YAML syntax requires ASCII punctuation)")
                 .orElse("");
+    }
+
+    /** Names an option in a message. Without the quotes, keys such as "to" and "from" would read as prose. */
+    static String describeOption(String key) {
+        return "option '" + key + "'";
     }
 
     private static boolean isQuoted(Node value) {
@@ -220,8 +226,8 @@ final class ConfigFile {
             // The scanner notices a missing colon or quote only lines later.
             throw invalid(
                     e instanceof ScannerException ? e.getContextMark().or(e::getProblemMark) : e.getProblemMark(),
-                    "invalid YAML; expected a single document with lines such as 'listen: 9641'. " + QUOTING_ADVICE
-                            + fullWidthHint(yaml));
+                    "invalid YAML; expected a single document with lines such as 'listen: 9641'" + fullWidthHint(yaml)
+                            + ". " + QUOTING_ADVICE);
         } catch (YamlEngineException e) {
             throw new IllegalArgumentException(file + " contains control characters; save it as plain UTF-8 text", e);
         }

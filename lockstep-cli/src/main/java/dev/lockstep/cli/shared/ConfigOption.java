@@ -131,8 +131,8 @@ public final class ConfigOption {
                 throw invalid(
                         entry,
                         suggestions.isEmpty()
-                                ? "is not a known option. Valid options: " + String.join(", ", keys.keySet())
-                                : "is not a known option. Did you mean " + String.join(" or ", suggestions) + "?");
+                                ? "is unknown.  Valid options: " + String.join(", ", keys.keySet())
+                                : "is unknown.  Did you mean " + String.join(" or ", suggestions) + "?");
             }
             if (seen.put(argument, entry) != null) {
                 throw invalid(
@@ -188,6 +188,6 @@ public final class ConfigOption {
     }
 
     private static String errorMessage(Entry entry, String reason) {
-        return entry.location() + ": " + entry.key() + " " + reason;
+        return entry.location() + ": " + ConfigFile.describeOption(entry.key()) + " " + reason;
     }
 }

@@ -37,7 +37,8 @@ public interface Screen extends AutoCloseable {
                 }
                 terminal.close();
             } catch (IOException e) {
-                output.progress("Cannot redraw this terminal in place, so updates are appended: " + e.getMessage());
+                output.progress(
+                        "Cannot redraw this terminal in place (" + e.getMessage() + "), so updates are appended");
             }
         }
         return inPlace ? new Blocks(output) : output::lines;

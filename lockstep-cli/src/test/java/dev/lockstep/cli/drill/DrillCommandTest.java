@@ -56,7 +56,7 @@ class DrillCommandTest {
         assertThat(command("--workload database --faults all")).doesNotContain("pause-app");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> command("--workload database --faults pause-app"))
-                .withMessage("pause-app requires --workload client");
+                .withMessage("The fault pause-app requires --workload client");
     }
 
     @Test

@@ -80,25 +80,25 @@ class ConfigOptionTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            lisen: 1             | lisen is not a known option. Did you mean listen?
-            config: other.yaml   | config is not a known option
-            to: redis://b        | to is specified twice
-            rate: [1, 2]         | rate takes a single value
-            rate: fast           | rate has an invalid value
-            rate:                | rate has no value
-            log: s3cret          | log must be true or false
-            include: {a: s3cret} | include has a nested value
+            lisen: 1             | option 'lisen' is unknown. Did you mean listen?
+            config: other.yaml   | option 'config' is unknown
+            to: redis://b        | option 'to' is specified twice
+            rate: [1, 2]         | option 'rate' takes a single value
+            rate: fast           | option 'rate' has an invalid value
+            rate:                | option 'rate' has no value
+            log: s3cret          | option 'log' must be true or false
+            include: {a: s3cret} | option 'include' has a nested value
             include: a: s3cret   | invalid YAML
             listen:9641          | invalid YAML
-            existing: no         | existing has an invalid value: expected one of [REPLACE, FAIL, WIPE, KEEP]
-            verify-rate: 1e3     | verify-rate has an invalid value: '1e3' is not a whole number
-            databases: [0, x]    | databases has an invalid value: 'x' is not a whole number
-            exclude: a:*, b:*    | exclude appears to contain several values
-            exclude: a:*,b:*     | exclude appears to contain several values
-            exclude: [a:* b:*]   | exclude appears to contain several values
-            databases: 0、1      | databases has an invalid value
-            exclude: “a:*”       | exclude begins with a typographic quote
-            exclude: "\\xff*"     | exclude contains \\x inside double quotes
+            existing: no         | option 'existing' has an invalid value: expected one of [REPLACE, FAIL, WIPE, KEEP]
+            verify-rate: 1e3     | option 'verify-rate' has an invalid value: '1e3' is not a whole number
+            databases: [0, x]    | option 'databases' has an invalid value: 'x' is not a whole number
+            exclude: a:*, b:*    | option 'exclude' appears to contain several values
+            exclude: a:*,b:*     | option 'exclude' appears to contain several values
+            exclude: [a:* b:*]   | option 'exclude' appears to contain several values
+            databases: 0、1      | option 'databases' has an invalid value
+            exclude: “a:*”       | option 'exclude' begins with a typographic quote
+            exclude: "\\xff*"     | option 'exclude' contains \\x inside double quotes
             """)
     void aMistakeIsNamedWithItsLineAndNoSecret(String line, String message) throws IOException {
         String file = file(PAIR + line + "\n");
@@ -112,7 +112,7 @@ class ConfigOptionTest {
     void linesThatAreNoListAreNotTakenForOnePattern(String lines) throws IOException {
         assertThat(Run.of("sync", "--config", file(PAIR + "exclude:" + lines + "\n"))
                         .err())
-                .contains("line 3: exclude appears to contain several values");
+                .contains("line 3: option 'exclude' appears to contain several values");
     }
 
     @ParameterizedTest
@@ -144,7 +144,7 @@ class ConfigOptionTest {
 
     @ParameterizedTest
     @CsvSource(delimiter = '|', textBlock = """
-            exclude | a:*，b:*     | line 3: exclude contains a full-width comma
+            exclude | a:*，b:*     | line 3: option 'exclude' contains a full-width comma
             spool   | $STATE/spool | only a shell expands $STATE
             spool   | ~other/spool | only a shell expands ~other
             """)

@@ -227,7 +227,7 @@ final class Promises {
         } else if (call.kind.isRead()) {
             // A read of a near cache also fails with an earlier read that it has joined.
             boolean indirect = call.kind == Operation.Kind.NEAR_GET || (call.kind == Operation.Kind.MGET && mayBeFull);
-            boolean givenUp = failure.getMessage().contains("(upstream failure), although other commands succeed");
+            boolean givenUp = failure.getMessage().contains("(upstream failure). Other commands succeed");
             require(timedOut || indirect || givenUp, 6, () -> call + " has failed before its timeout");
         } else if (failure instanceof NotDurableException) {
             require(call.reply != null, 13, () -> call + " has not run, but its exception says that it has");

@@ -111,7 +111,7 @@ public final class CallFailures {
                 + ", but its backend server did not respond (" + error + ")";
         return call.traits.isRead()
                 ? new RedisCommandTimeoutException(description
-                        + ", although other commands succeed. Either this command is too slow for the proxy's"
+                        + ". Other commands succeed, so either this command is too slow for the proxy's"
                         + " timeout, or that backend server is down")
                 : outcomeUnknown(description);
     }

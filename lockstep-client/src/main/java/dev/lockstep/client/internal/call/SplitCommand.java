@@ -82,8 +82,7 @@ public final class SplitCommand {
         boolean nothingSent = failures.size() == parts.size()
                 && failures.stream().allMatch(failure -> failure.why() instanceof NotSentException);
         return nothingSent
-                ? new NotSentException(name + " spans several cluster slots or shards, and was sent to none of them. "
-                        + failures.get(0).why().getMessage())
+                ? new NotSentException(String.valueOf(failures.get(0).why().getMessage()))
                 : new PartlyFailedException(name, parts.size(), failures);
     }
 

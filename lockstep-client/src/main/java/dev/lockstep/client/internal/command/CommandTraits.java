@@ -117,11 +117,19 @@ public record CommandTraits(
         addRefused(Access.WRITE, exclusive, "EXEC DISCARD UNWATCH WAIT WAITAOF");
         addRefused(
                 Access.WRITE,
-                "it requires a dedicated connection. For Pub/Sub, use Lockstep.pubSub()",
-                "SUBSCRIBE PSUBSCRIBE SSUBSCRIBE UNSUBSCRIBE PUNSUBSCRIBE SUNSUBSCRIBE MONITOR");
+                "it requires a dedicated connection. Use Lockstep.pubSub()",
+                "SUBSCRIBE PSUBSCRIBE SSUBSCRIBE UNSUBSCRIBE PUNSUBSCRIBE SUNSUBSCRIBE");
+        addRefused(
+                Access.WRITE,
+                "it would take over the connection. Use a separate client, such as redis-cli",
+                "MONITOR SYNC PSYNC");
         String shared = "it would affect all callers. Set the user, password and connection options in the URI instead";
         addRefused(Access.PREAMBLE, shared, "AUTH HELLO RESET");
-        addRefused(Access.WRITE, shared, "READONLY READWRITE QUIT ASKING SYNC PSYNC");
+        addRefused(
+                Access.WRITE,
+                "it would affect all callers. Lockstep routes commands itself, so remove the call",
+                "READONLY READWRITE ASKING");
+        addRefused(Access.WRITE, "it would affect all callers. To disconnect, use Lockstep.close()", "QUIT");
         // The remaining commands with known key positions, such as DEL and EVAL, are ordinary writes.
         KeySpec.listedCommands().forEach(name -> BY_NAME.putIfAbsent(name, WRITE));
         for (CommandType type : CommandType.values()) {

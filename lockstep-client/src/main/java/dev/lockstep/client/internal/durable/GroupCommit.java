@@ -276,15 +276,16 @@ public final class GroupCommit {
                                 ? "all replicas "
                                 : group.requiredReplicas + (group.requiredReplicas == 1 ? " replica " : " replicas "))
                 .append(when);
-        text.append(": ")
-                .append(holders.isEmpty() ? "no replica confirmed it" : "confirmed only by " + joined(holders));
-        if (!lacking.isEmpty()) {
-            text.append("; ").append(joined(lacking));
-        } else if (holders.isEmpty()) {
-            text.append("; the shard has no replicas that could be promoted, and only those count");
+        if (!holders.isEmpty()) {
+            text.append(". It was confirmed only by ").append(joined(holders));
+        } else if (lacking.isEmpty()) {
+            text.append(". The shard has no replicas that could be promoted");
+        } else if (group.requiredReplicas != 1) {
+            text.append(". No replica confirmed it");
         }
+        lacking.forEach(replica -> text.append(". Replica ").append(replica));
         if (!unpromotable.isEmpty()) {
-            text.append("; replicas that cannot be promoted do not count: ").append(joined(unpromotable));
+            text.append(". Replicas that cannot be promoted do not count: ").append(joined(unpromotable));
         }
         text.append(". The write may be lost if the primary fails. Check the replicas, and retry the write only if"
                 + " it is safe to repeat");

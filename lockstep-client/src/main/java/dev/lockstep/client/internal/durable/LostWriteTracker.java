@@ -118,7 +118,8 @@ public final class LostWriteTracker {
 
     private String unconfirmedReason() {
         return replicas.statuses().stream().noneMatch(ReplicaRouter.ReplicaStatus::promotable)
-                ? "The shard has no replica that can be promoted, so these writes exist only on the primary"
+                ? "The shard has no replica that can be promoted, so these writes exist only on the primary."
+                        + " Check the replicas"
                 : "Increase journalBytes, or check why a replica is lagging";
     }
 

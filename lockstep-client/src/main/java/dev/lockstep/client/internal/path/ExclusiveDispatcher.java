@@ -250,7 +250,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         }
         if (link.shard.primary.isIsolated()) { // it may have been replaced behind a network partition
             linkState.set(LinkState.DIRTY);
-            close(" was closed: " + link.shard.waitReason());
+            close(" was closed because " + link.shard.waitReason());
         }
         outstanding.addAndGet(REPLY); // before the check, so that close() does not release the link under this call
         if (isOpen()) {
@@ -260,7 +260,9 @@ public final class ExclusiveDispatcher implements Dispatcher {
         call.fail(new NotSentException(call.name() + " was not sent: this exclusive connection to "
                 + link.address()
                 + Objects.requireNonNullElse(closeReason.get(), " was lost")
-                + (closeReason.get() == null ? ". Close it and retry on a new one" : ". Retry on a new one")));
+                + (closeReason.get() == null
+                        ? ". Close it and retry on a new one"
+                        : ". Retry on a new exclusive connection")));
         return false;
     }
 
@@ -334,7 +336,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
             } else if (entry.step.isInside()) {
                 entry.transaction()
                         .markIncomplete(new NotSentException(
-                                call.name() + " was already completed or cancelled before it was sent"));
+                                call.name() + " had failed or been cancelled before it could be sent"));
             }
         } else if (entry.step.isInside()) {
             batch.accept(observe(entry, link));

@@ -275,7 +275,9 @@ public final class PubSubConnections {
         if (failure == null) {
             return new NoPrimaryException(message + (shard == null ? "there is no primary" : shard.waitReason()));
         }
-        return new NoPrimaryException(message + failure.getMessage() + ": " + Causes.rootMessage(failure), failure);
+        String outer = Causes.message(failure);
+        String root = Causes.rootMessage(failure);
+        return new NoPrimaryException(message + (outer.contains(root) ? outer : outer + " (" + root + ")"), failure);
     }
 
     /** Handles migrated shard channels, and keyspace notifications from other shards. */

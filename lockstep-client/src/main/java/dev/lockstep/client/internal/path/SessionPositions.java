@@ -154,12 +154,12 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         shard.primary.trackPositionEagerly();
         core.environment.scheduler().await(resolved, timeout.toNanos());
         String limit = threadLimitRejection.isDone()
-                ? "because too many threads were waiting (maxWaitingThreads)"
+                ? "because too many threads (maxWaitingThreads) were waiting for the shard"
                 : "within " + timeout.toMillis() + " ms";
         threadLimitRejection.cancel(false);
         if (mark.position() == null && !shard.history.lacksReplicationInfo()) {
             throw new StaleReadException("Cannot get the session's replication offset for shard " + shard.name() + " "
-                    + limit + ": " + shard.waitReason() + ". Retry when the shard has a primary");
+                    + limit + ": " + shard.waitReason() + ". Retry when the shard is available");
         }
     }
 

@@ -35,11 +35,13 @@ final class HoldReason {
         }
         return switch (state) {
             case OPEN -> subject + " was busy";
-            case SILENT, BACKEND_DOWN -> subject + " did not respond" + (proxyError == null ? "" : ": " + proxyError);
+            case SILENT, BACKEND_DOWN ->
+                subject + " did not respond" + (proxyError == null ? "" : " (proxy error: " + proxyError + ")");
             default ->
                 connectError.isEmpty() && state == State.CONNECTING
                         ? "the connection to " + subject + " was not open yet"
-                        : "no primary of " + name + " was reachable (last known: " + primary + connectError + ")";
+                        : "no primary of " + name + " was reachable (last seen at " + primary
+                                + (connectError.isEmpty() ? "" : "; connection error: " + connectError) + ")";
         };
     }
 }

@@ -327,7 +327,7 @@ public final class PrimaryLane {
                 transition(Event.LINK_LOST);
             }
         }
-        recovered.outcomeUnknown().forEach(call -> call.abort("before the connection to its primary was lost", ""));
+        recovered.outcomeUnknown().forEach(call -> call.abort("before its connection was lost", ""));
         stranded.forEach(this::forwardOrAbort);
         shard.requestProbe(source.address, "connection lost");
     }

@@ -103,8 +103,8 @@ final class PrimaryOpener {
 
     /** @param failure null if the link was opened, and lost at once */
     void onConnectFailed(NodeAddress address, @Nullable Throwable failure) {
-        error = ": " + (failure == null ? "the server closes new connections" : Causes.rootMessage(failure));
-        log.debug("Cannot connect to a primary at {}{}", address, error);
+        error = failure == null ? "the server closes new connections" : Causes.rootMessage(failure);
+        log.debug("Cannot connect to a primary at {}: {}", address, error);
         shard.requestProbe(address, "cannot connect to a primary at this address");
     }
 

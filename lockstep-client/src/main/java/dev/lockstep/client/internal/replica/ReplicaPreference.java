@@ -22,7 +22,8 @@ public final class ReplicaPreference {
 
     private static final Logger log = LoggerFactory.getLogger(ReplicaPreference.class);
     private static final String EXPECTED =
-            "expected subnet:10.0.1.0/24,10.0.2.0/24, regex:.*eu-west-1a.*, zone:eu-west-1a or lowest-latency";
+            "expected a value such as 'subnet:10.0.1.0/24,10.0.2.0/24', 'regex:.*eu-west-1a.*', 'zone:eu-west-1a'"
+                    + " or 'lowest-latency'";
 
     /** Replicas that are about equally near share the load. */
     private static final long LATENCY_TOLERANCE_NANOS = TimeUnit.MICROSECONDS.toNanos(200);

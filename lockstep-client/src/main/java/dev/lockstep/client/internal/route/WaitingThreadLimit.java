@@ -55,7 +55,8 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
         this.routes = routes;
         this.maxThreads = maxThreads;
         this.sharedByShards = sharedByShards;
-        this.reason = "and was aborted because too many threads were waiting (maxWaitingThreads is " + maxThreads + ")";
+        this.reason = "and was aborted because too many threads (maxWaitingThreads is " + maxThreads
+                + ") were waiting for Redis to become available";
     }
 
     /**

@@ -136,7 +136,7 @@ class DatabaseDrillSettingsTest {
                 .withMessage("The duration of a database drill must be between 10s and 1h, but was 5s");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> brief(SENTINEL, 1).withFaults(Set.of(FaultKind.MOVE_SLOTS)))
-                .withMessage("move-slots is not supported with --topology sentinel");
+                .withMessage("The fault move-slots is not supported with --topology sentinel");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> DatabaseSetup.USUAL.withFaults(Set.of(DatabaseFault.STALE_ADDRESS)))
                 .withMessageContaining("add switchover");

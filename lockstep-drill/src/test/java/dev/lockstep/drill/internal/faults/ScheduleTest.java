@@ -213,7 +213,7 @@ class ScheduleTest {
         assertThat(FaultKind.parse("all", SENTINEL)).doesNotContain(FaultKind.PAUSE_APP);
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> new DatabaseDrillSettings(SENTINEL, 1, MINUTE, EnumSet.of(FaultKind.PAUSE_APP), null))
-                .withMessage("pause-app requires --workload client");
+                .withMessage("The fault pause-app requires --workload client");
     }
 
     private static Fault fault(FaultKind kind, int pick) {
