@@ -92,7 +92,7 @@ public final class Report {
             client.verdict().reasons().forEach(reason -> page.addEvidence(name, "inconclusive", List.of(reason)));
         }
         if (!client.notJudged().isEmpty()) {
-            page.addEvidence(name, "not guaranteed with this endpoint", ClientTable.uncheckedPromiseNotes(client));
+            page.addEvidence(name, "guarantees that do not apply", ClientTable.uncheckedPromiseNotes(client));
         }
         for (Finding finding : client.findings()) {
             List<String> occurrences =

@@ -132,7 +132,7 @@ final class EmbeddedBinary {
             if (!Files.getOwner(probeFile).equals(Files.getOwner(folder))
                     || permissions.contains(PosixFilePermission.GROUP_WRITE)
                     || permissions.contains(PosixFilePermission.OTHERS_WRITE)) {
-                throw new IOException("the directory is writable by other users");
+                throw new IOException("the directory is owned or writable by another user");
             }
         } finally {
             Files.delete(probeFile);

@@ -317,9 +317,9 @@ public final class LocalRedis {
                     + " lowercase name and a non-empty, single-line value");
         }
         if (RESERVED_DIRECTIVES.contains(name)) {
-            throw new IllegalArgumentException("'" + name + "' is managed by the deployment and cannot be overridden."
-                    + " Remove it from config(…)."
-                    + " LocalRedis has its own methods for password, port, dir and replicas");
+            throw new IllegalArgumentException("The directive '" + name + "' is managed by the deployment, so"
+                    + " config(…) cannot set it. To set the password, port, directory or number of replicas, use the"
+                    + " LocalRedis method for that setting");
         }
         config.add(name + " " + value);
         return this;

@@ -1,6 +1,7 @@
 package dev.lockstep.local;
 
 import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -299,10 +300,9 @@ public final class LocalServer {
         } catch (RespConnection.ErrorReply e) {
             throw new LocalRedisException(this + " rejected " + command[0] + ": " + e.getMessage(), e);
         } catch (IOException e) {
-            throw new LocalRedisException(
-                    this + " did not respond to " + command[0] + " within " + Deadline.format(timeout) + ": "
-                            + e.getMessage(),
-                    e);
+            String detail =
+                    e instanceof SocketTimeoutException ? " within " + Deadline.format(timeout) : ": " + e.getMessage();
+            throw new LocalRedisException(this + " did not respond to " + command[0] + detail, e);
         }
     }
 

@@ -70,10 +70,10 @@ final class PortLease implements AutoCloseable {
         try {
             return lease(port, true);
         } catch (IOException e) {
-            throw new LocalRedisException(
-                    "Port " + port + " on 127.0.0.1 is already in use (" + e.getMessage()
-                            + "). Stop the program that uses it, or choose another port.",
-                    e);
+            String problem = String.valueOf(e.getMessage()).contains("in use")
+                    ? "is already in use. Stop the program that uses it, or choose another port."
+                    : "is not available (" + e.getMessage() + "). Choose another port.";
+            throw new LocalRedisException("Port " + port + " on 127.0.0.1 " + problem, e);
         }
     }
 

@@ -47,7 +47,7 @@ final class SlotPeer implements AutoCloseable {
             connection.send(command);
             pending.add(new PendingCommand(slot, describe(command)));
         } catch (IOException e) {
-            throw failure(slot, "was unreachable while sending " + describe(command) + ": " + e.getMessage(), e);
+            throw failure(slot, "became unreachable during " + describe(command) + ": " + e.getMessage(), e);
         }
     }
 

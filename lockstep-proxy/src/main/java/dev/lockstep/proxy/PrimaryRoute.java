@@ -55,7 +55,7 @@ final class PrimaryRoute {
         Node primary = watcher.current().shards().get(0).primary();
         if (primary == null) {
             close();
-            setUnavailable("No primary is available" + successorProblems());
+            setUnavailable("No server is confirmed as the primary" + successorProblems());
             return true;
         }
         NodeAddress address = primary.address();
@@ -173,7 +173,7 @@ final class PrimaryRoute {
                 && connectProblem == null
                 && nowNanos - connectFailure.firstNanos > CONNECT_FAILURE_NANOS) {
             connectProblem = LoginCheck.takesNoConnections(available, Causes.rootMessage(cause));
-            LOG.warn("{}. New connections are held until a primary is available", connectProblem);
+            LOG.warn("{}. New connections are held in the meantime", connectProblem);
         }
     }
 

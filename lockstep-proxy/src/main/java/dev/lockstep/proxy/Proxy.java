@@ -240,7 +240,7 @@ public final class Proxy implements AutoCloseable {
         try {
             task.run();
         } catch (RuntimeException | OutOfMemoryError e) {
-            LOG.error("Unexpected error while updating the route to the primary; retrying: {}", e.toString(), e);
+            LOG.error("Unexpected error while updating the route to the primary; retrying. Cause: {}", e.toString(), e);
         }
     }
 

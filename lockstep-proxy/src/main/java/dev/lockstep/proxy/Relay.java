@@ -84,7 +84,7 @@ final class Relay implements Peer.Listener {
     @Override
     public void onHandshakeFailure(Peer peer, String reason) {
         if (peer == client) {
-            logRejection("the TLS handshake failed: " + reason);
+            logRejection("TLS handshake error (" + reason + ")");
         } else {
             LOG.debug("TLS handshake with {} failed: {}", peer.remoteAddress(), reason);
         }
@@ -92,8 +92,8 @@ final class Relay implements Peer.Listener {
 
     @Override
     public void onTimeout(Peer peer) {
-        logRejection((peer == client ? "the client's host" : "the host of " + peer.remoteAddress())
-                + " is unreachable (no TCP acknowledgment within keepAliveTimeout). Closed the connection");
+        logRejection((peer == client ? "the client's host" : "the host of the primary " + peer.remoteAddress())
+                + " is unreachable (no TCP acknowledgment within keepAliveTimeout)");
     }
 
     /** Connects, waits or gives up, by the route's present state. */
@@ -182,7 +182,10 @@ final class Relay implements Peer.Listener {
         if (requestsEnded) {
             refuse("the client closed its side of the connection");
         } else if (!connectionFits || !bytesFit) {
-            refuse(connectionFits ? "too many request bytes are buffered" : "too many connections are waiting");
+            refuse(
+                    connectionFits
+                            ? "too many request bytes are buffered"
+                            : "too many connections are waiting (--max-waiting)");
         } else {
             updateReading();
         }
@@ -309,7 +312,7 @@ final class Relay implements Peer.Listener {
     private void refuse(String reason) {
         limits.countRefusal();
         if (!requestsEnded) {
-            logRejection(("there is no primary, and " + reason + ". " + route.problem()).strip());
+            logRejection(("there is no usable primary, and " + reason + ". " + route.problem()).strip());
         }
         String error = "-MASTERDOWN The proxy has no primary, and " + reason + ". No command was forwarded.\r\n";
         client.write(Unpooled.copiedBuffer(error, StandardCharsets.US_ASCII));

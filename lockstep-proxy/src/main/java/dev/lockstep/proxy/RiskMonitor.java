@@ -87,7 +87,7 @@ final class RiskMonitor {
                 String problem = sentinelProblem(watcher.sentinels());
                 yield problem == null
                         ? null
-                        : problem + ". Failover may be impossible until the sentinels are reachable again";
+                        : problem + ". Failover may be impossible until this is resolved";
             }
             case ISOLATION -> isolation();
             case CERTIFICATE -> certFileWarning != null ? certFileWarning : firstChecked(risk);
@@ -116,8 +116,8 @@ final class RiskMonitor {
     private static @Nullable String unreachableReplica(Shard shard) {
         for (Node replica : shard.replicas()) {
             if (replica.promotable() && replica.cause().isOutOfReach() && shard.hasInStep(replica)) {
-                return "The proxy would be unable to follow a failover to replica " + replica.address() + ": "
-                        + replica.problem();
+                return "The proxy would be unable to follow a failover to replica " + replica.address()
+                        + ", which failed its health check: " + replica.problem();
             }
         }
         return null;
@@ -142,8 +142,8 @@ final class RiskMonitor {
                 + " full set of replicas can confirm its role. Check the network and the sentinels"
                 + (watcher.deployment().holdWhenIsolated()
                         ? ""
-                        : ". Writes may be lost in the meantime. To make clients wait instead, add holdWhenIsolated=yes"
-                                + " to the URI");
+                        : ". Writes to this primary may be lost; to make clients wait until its role is confirmed,"
+                                + " add holdWhenIsolated=yes to the Redis URI");
     }
 
     private void report(ProxyRisk risk, @Nullable String warning) {

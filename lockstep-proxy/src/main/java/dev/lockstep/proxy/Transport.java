@@ -58,9 +58,14 @@ final class Transport {
 
     private static String whyUnavailable() {
         Throwable cause = Epoll.unavailabilityCause();
-        return "which is not available (" + (cause == null ? "turned off" : Causes.rootMessage(cause))
-                + "). If /tmp is mounted noexec, specify another directory with"
-                + " JDK_JAVA_OPTIONS=-Dio.netty.native.workdir=DIRECTORY";
+        if (cause == null) {
+            return "which is turned off";
+        }
+        return "which is not available (" + Causes.rootMessage(cause) + ")"
+                + (System.getProperty("os.name").equals("Linux")
+                        ? ". If /tmp is mounted noexec, give Netty another directory for its native library with"
+                                + " JDK_JAVA_OPTIONS=-Dio.netty.native.workdir=DIRECTORY"
+                        : "");
     }
 
     /** @param descriptor has passed {@link #addressOfInherited} */

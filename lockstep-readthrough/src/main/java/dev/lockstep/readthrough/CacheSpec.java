@@ -271,7 +271,8 @@ public final class CacheSpec<V> {
             throw new IllegalArgumentException(
                     "Invalidation from the database change log (follow=" + followSpec.describeRules()
                             + ") requires the consistency level 'never-older', but this cache uses '" + agreement.id()
-                            + "'. At the cache's current level, evictions lost in a Redis failover would go undetected");
+                            + "', which cannot detect evictions lost in a Redis failover. Switch to 'never-older', or"
+                            + " remove the follow setting");
         }
         if (times.refreshAhead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
             throw new IllegalArgumentException("refreshAhead (" + Durations.format(times.refreshAhead)
@@ -317,6 +318,9 @@ public final class CacheSpec<V> {
                 + (times.staleIfError.isZero() ? "" : ", staleIfError " + Durations.format(times.staleIfError))
                 + (bypass ? "" : ", no bypass")
                 + (replicas == null ? "" : replicas ? ", replicas" : ", no replicas")
-                + (near == null ? "" : ", near " + near.maxEntries() + " entries, lease " + near.lease()) + "]";
+                + (near == null
+                        ? ""
+                        : ", near " + near.maxEntries() + " entries, lease " + Durations.format(near.lease()))
+                + "]";
     }
 }

@@ -17,7 +17,6 @@ import java.security.SecureRandom;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
-import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
@@ -181,11 +180,9 @@ public final class CachedDatabase implements AutoCloseable {
         // unkeptPromises() maps each guarantee that this Redis cannot support to the reason.
         String reason = redis.topology().unkeptPromises().get(Promise.DATABASE_CACHE);
         if (reason != null) {
-            throw new DatabaseException("Cannot create a cache with the consistency level never-older on this Redis"
-                    + " endpoint. "
-                    + Promise.describe(Map.of(Promise.DATABASE_CACHE, reason))
-                    + " Use an endpoint that reports its replication state, or switch to the 'soon-equal' level, which"
-                    + " allows briefly stale reads.");
+            throw new DatabaseException("Cannot create a cache with the consistency level never-older, because "
+                    + reason + ". Use a Redis endpoint that reports its replication state, or switch to the level"
+                    + " soon-equal, which allows briefly stale reads. See docs/guarantees.md.");
         }
         redisAccepted = true;
     }

@@ -49,7 +49,7 @@ public record FollowStatus(
                         ? "confirmed in sync " + proofAge.toMillis() + " ms ago"
                         : "no process has caught up with the change log for " + proofAge.toSeconds()
                                 + " s, so cached values expire early")
-                + ", max staleness " + bound.toMillis() + " ms, "
+                + "; max staleness " + bound.toMillis() + " ms; "
                 + (isFollower ? "this process reads the change log" : "this process does not read the change log")
                 + (lastEmptying == null ? "" : "; cause of the last cache clear: " + lastEmptying)
                 + (trouble == null ? "" : "; problem: " + trouble);

@@ -43,7 +43,7 @@ class NoHistoryIT {
             CachedDatabase shop = beside(pod, Lockstep.connect(hidden(pod, server(pod))));
             assertThatThrownBy(() -> shop.cache("prices", ReadThroughIT::price, Pod.NUMBERS))
                     .isInstanceOf(DatabaseException.class)
-                    .hasMessageContainingAll("no replication ID", "soon-equal");
+                    .hasMessageContainingAll("does not report its replication ID", "soon-equal");
         }
     }
 

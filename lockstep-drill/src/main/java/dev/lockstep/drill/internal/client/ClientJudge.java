@@ -134,11 +134,11 @@ final class ClientJudge {
             int minCallsToShard =
                     FaultLoop.MIN_CALLS_PER_FAULT / history.placement().shardCount();
             if (callsDuringFault.size() < FaultLoop.MIN_CALLS_PER_FAULT) {
-                inconclusiveReasons.add("Too few calls during the fault \"" + fault.text() + "\": "
-                        + callsDuringFault.size() + ", but " + FaultLoop.MIN_CALLS_PER_FAULT + " are required");
+                inconclusiveReasons.add("Too few calls during the fault \"" + fault.text() + "\" ("
+                        + callsDuringFault.size() + " of the required " + FaultLoop.MIN_CALLS_PER_FAULT + ")");
             } else if (callsToShard < minCallsToShard) {
                 inconclusiveReasons.add("Too few calls to the affected shard during the fault \"" + fault.text()
-                        + "\": " + callsToShard + ", but " + minCallsToShard + " are required");
+                        + "\" (" + callsToShard + " of the required " + minCallsToShard + ")");
             }
         }
         if (conditions.behindEndpoint() && !wroteAfterTheFaults(history, conditions)) {
@@ -149,8 +149,12 @@ final class ClientJudge {
             inconclusiveReasons.add("Cannot check replica reads: no read was served by a replica, although one was up");
         }
         for (Map.Entry<Key.Type, Long> missing : countUnreadableKeys(history).entrySet()) {
-            inconclusiveReasons.add(Plural.of(missing.getValue(), "key") + " of type " + missing.getKey()
-                    + " could not be read for the final check");
+            String noun = switch (missing.getKey()) {
+                case REGISTER -> "string key";
+                case COUNTER -> "counter";
+                case LIST -> "list";
+            };
+            inconclusiveReasons.add(Plural.of(missing.getValue(), noun) + " could not be read for the final check");
         }
         return new Verdict(
                 inconclusiveReasons.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, inconclusiveReasons);

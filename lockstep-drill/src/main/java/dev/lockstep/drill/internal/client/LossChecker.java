@@ -69,18 +69,18 @@ final class LossChecker implements Checker {
                 unreportedLosses.add(new Violation(
                         Anomaly.LOSS_NOT_REPORTED,
                         lost.get(lost.size() - 1).returnedNanos(),
-                        key.name() + ": " + Plural.of(lost.size(), "acknowledged write") + " lost, " + reportedCount
-                                + " reported as lost"
-                                + (reportsLosses ? "" : "; failovers cannot explain all of the losses")));
+                        "Key '" + key.name() + "' lost " + Plural.of(lost.size(), "acknowledged write")
+                                + ", of which the client reported " + reportedCount
+                                + (reportsLosses ? "" : ". Failovers do not explain all of the losses")));
             }
             if (reportedCount > lost.size() && history.primaryChanges().isEmpty()) {
                 // A false report belongs to no single call, so its time is given as 0.
                 falseReports.add(new Violation(
                         Anomaly.LOSS_MADE_UP,
                         0,
-                        key.name() + ": no failover occurred, but the client reported "
-                                + Plural.of(reportedCount, "write") + " as lost (actually lost: " + lost.size()
-                                + ")"));
+                        "The client reported " + Plural.of(reportedCount, "write") + " to key '" + key.name()
+                                + "' as lost, but no failover occurred and the final check found " + lost.size()
+                                + " missing"));
             }
             acknowledgedCount += writes.count();
             confirmedCount += writes.all()

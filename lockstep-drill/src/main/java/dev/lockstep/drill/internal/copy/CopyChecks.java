@@ -2,6 +2,7 @@ package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.CopyResult;
 import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
+import dev.lockstep.sync.verify.Difference;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -138,6 +139,13 @@ final class CopyChecks {
         return byKey.entrySet().stream()
                 .map(entry -> entry.getKey() + " " + entry.getValue())
                 .toList();
+    }
+
+    /** A key that {@code lockstep verify} found to differ, as a clause. */
+    static String describe(Difference difference) {
+        List<String> texts =
+                difference.findings().stream().map(Difference.Finding::text).toList();
+        return "key '" + difference.key() + "' differs: " + String.join("; ", texts);
     }
 
     /** The first few entries, as evidence. */

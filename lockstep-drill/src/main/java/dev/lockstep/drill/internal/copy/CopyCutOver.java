@@ -10,9 +10,11 @@ import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.CutOverOrder;
 import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.internal.Causes;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
@@ -149,19 +151,19 @@ final class CopyCutOver {
             if (!result.cutOver().done()) {
                 List<String> keys = result.verification().differences().stream()
                         .limit(3)
-                        .map(difference -> ". Key '" + difference.key() + "' differs: "
-                                + String.join(
-                                        "; ",
-                                        difference.findings().stream()
-                                                .map(finding -> finding.text())
-                                                .toList()))
+                        .map(CopyChecks::describe)
                         .toList();
-                violations.add("the cut-over failed because verification of the target returned "
-                        + result.verification().verdict() + String.join("", keys));
+                String outcome = switch (result.verification().verdict()) {
+                    case EQUAL -> "although the target matches the source";
+                    case DIFFERENT -> "because the target differs from the source";
+                    case UNSETTLED -> "because verification of the target was inconclusive";
+                };
+                violations.add("the cut-over failed " + outcome
+                        + (keys.isEmpty() ? "" : "; " + String.join("; ", keys)));
             }
             return result;
         } catch (ExecutionException e) {
-            violations.add(String.valueOf(e.getCause()));
+            violations.add("the cut-over failed: " + Causes.message(Objects.requireNonNullElse(e.getCause(), e)));
         } catch (TimeoutException e) {
             violations.add("the cut-over did not finish within " + Formats.duration(CUT_OVER_TIMEOUT) + "; last step: "
                     + (steps.isEmpty() ? "none" : steps.get(steps.size() - 1)));
@@ -214,13 +216,13 @@ final class CopyCutOver {
         waiter.tryAwait(() -> exits.stream().allMatch(CompletableFuture::isDone), EXIT_TIMEOUT);
         List<String> mismatches = new ArrayList<>();
         for (int member = 0; member < exits.size(); member++) {
-            String memberLabel = exits.size() == 1 ? label : label + " " + member;
+            String memberLabel = exits.size() == 1 ? label : label.replaceFirst("^the ", "") + " " + member;
             Copier.Exit exit = exits.get(member).getNow(null);
             if (exit == null) {
                 mismatches.add(memberLabel + " did not exit within " + Formats.duration(EXIT_TIMEOUT)
                         + "; last output: " + copiers.get(member).kill());
             } else if (!expected.test(exit)) {
-                mismatches.add(memberLabel + " exited with: " + exit.lastOutput());
+                mismatches.add(memberLabel + " exited for an unexpected reason; last output: " + exit.lastOutput());
             }
         }
         return mismatches;

@@ -144,7 +144,7 @@ final class CopyVerifier {
                     .run();
             // functions() describes the Redis function libraries that differ.
             List<String> evidence = new ArrayList<>(result.functions());
-            result.differences().forEach(difference -> evidence.add(difference.key() + ": " + difference.findings()));
+            result.differences().forEach(difference -> evidence.add(CopyChecks.describe(difference)));
             add(new Judged(
                     "keys that differ for lockstep verify",
                     result.keys(),
@@ -168,7 +168,8 @@ final class CopyVerifier {
                 .map(finding -> finding.label() + ": " + finding.found()
                         + (finding.evidence().isEmpty()
                                 ? ""
-                                : ", for example: " + finding.evidence().get(0)))
+                                : (finding.found() == 1 ? " (" : " (for example, ")
+                                        + finding.evidence().get(0) + ")"))
                 .toList();
         if (!invalidReasons.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, invalidReasons);

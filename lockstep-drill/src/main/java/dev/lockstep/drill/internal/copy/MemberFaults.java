@@ -102,7 +102,7 @@ final class MemberFaults {
                     + Formats.duration(TIMEOUT) + " of resuming");
         } else if (supersededExit.join().hadStartedCopying()
                 && !supersededExit.join().lastOutput().contains("no longer copies")) {
-            violations.add(processName(planned) + " exited with: "
+            violations.add(processName(planned) + " exited without reporting that it was replaced; last output: "
                     + supersededExit.join().lastOutput());
         }
         return memberName(planned) + " for " + Formats.seconds(frozenNanos);

@@ -101,7 +101,8 @@ final class CacheChecker {
                 violations.add(new Occurrence(
                         read.returnedNanos(),
                         "Row " + read.row() + ": a read between " + Formats.timestamp(read.invokedNanos()) + " and "
-                                + Formats.timestamp(read.returnedNanos()) + " returned " + read.version() + "; "
+                                + Formats.timestamp(read.returnedNanos()) + " returned " + read.version()
+                                + ", although "
                                 + missed.version() + " "
                                 + describeCommit(missed) + explanation(read)));
             }
@@ -121,13 +122,15 @@ final class CacheChecker {
 
     /** Describes where the value came from, and when the last lost invalidations were resent. Both help to find the cause. */
     private String explanation(Read read) {
-        String origin = read.origin().isEmpty() ? "" : "; read by " + read.reader() + "; " + read.origin();
+        String origin = read.origin().isEmpty()
+                ? ""
+                : ". The stale value was read by " + read.reader() + ", after " + read.origin();
         return origin
                 + gaps.stream()
                         .map(InvalidationGap::toNanos)
                         .filter(endNanos -> endNanos < read.invokedNanos())
                         .max(Comparator.naturalOrder())
-                        .map(endNanos -> "; the invalidations lost in the last failover had been replayed by "
+                        .map(endNanos -> ". Replay of the invalidations lost in the last failover had finished by "
                                 + Formats.timestamp(endNanos))
                         .orElse("");
     }

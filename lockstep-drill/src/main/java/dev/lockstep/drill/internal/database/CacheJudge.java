@@ -202,8 +202,8 @@ final class CacheJudge {
                             read.invokedNanos() < fault.settledNanos() && read.returnedNanos() > fault.fromNanos())
                     .count();
             if (readsDuringFault < MIN_READS_PER_FAULT) {
-                inconclusiveReasons.add("Too few reads during the fault \"" + fault.text() + "\": " + readsDuringFault
-                        + ", but " + MIN_READS_PER_FAULT + " are required");
+                inconclusiveReasons.add("Too few reads during the fault \"" + fault.text() + "\" (" + readsDuringFault
+                        + " of the required " + MIN_READS_PER_FAULT + ")");
             }
         }
         if (figures.commits() == 0) {

@@ -287,7 +287,8 @@ public final class DatabaseExecution implements AutoCloseable {
         List<DatabaseOutage> outages = outages(windows, podFaults, endNanos);
         String unhealthyReason = servers.isHealthy()
                 ? null
-                : "Cannot run the final check of the caches: the servers had not recovered by the end of the drill";
+                : "Cannot run the final check of the caches, because the servers had not recovered by the end of the"
+                        + " drill";
         List<CacheResult> caches = new ArrayList<>();
         for (int cache = 0; cache < cachesUnderTest.size(); cache++) {
             CacheUnderTest definition = cachesUnderTest.get(cache);

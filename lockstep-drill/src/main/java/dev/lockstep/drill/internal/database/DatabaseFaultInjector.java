@@ -6,10 +6,12 @@ import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.internal.database.DatabaseFaultTable.Context;
 import dev.lockstep.drill.internal.database.DatabasePlan.Overlap;
 import dev.lockstep.drill.internal.database.RecoveryChecker.InjectedFault;
+import dev.lockstep.topology.internal.Causes;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.function.LongSupplier;
@@ -125,7 +127,8 @@ final class DatabaseFaultInjector implements AutoCloseable {
             try {
                 injectedFaults.add(runningFault.join());
             } catch (CompletionException e) {
-                failureReason = "Cannot inject a database fault: " + e.getCause();
+                failureReason = "Cannot inject a database fault: "
+                        + Causes.message(Objects.requireNonNullElse(e.getCause(), e));
             }
             runningFault = null;
         }

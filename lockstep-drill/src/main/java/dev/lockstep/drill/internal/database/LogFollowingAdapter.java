@@ -81,7 +81,7 @@ final class LogFollowingAdapter extends ReadThroughAdapter {
     public @Nullable String inconclusiveReason() {
         if (statuses().noneMatch(status -> status.deletedKeys() > 0)) {
             return "Cannot verify --follow: no key was invalidated from the database's change log. Cache status: "
-                    + statuses().map(String::valueOf).collect(Collectors.joining("; "));
+                    + statuses().map(String::valueOf).collect(Collectors.joining(" | "));
         }
         List<String> plans = autoCaches.values().stream()
                 .flatMap(cache -> cache.plans().values().stream())

@@ -126,8 +126,7 @@ public final class FaultLoop {
                     && !fault.needsMoreCalls
                     && !poller.isHealthy()) {
                 abort("The deployment had not recovered " + Formats.timestamp(nowNanos - fault.healedNanos)
-                        + " after the fault \"" + describe(fault) + "\" ended. Last state: "
-                        + poller.unhealthyReason());
+                        + " after the fault \"" + describe(fault) + "\" ended (" + poller.unhealthyReason() + ")");
             }
             anyCanSettle |= canSettle(fault, nowNanos);
         }
@@ -170,8 +169,7 @@ public final class FaultLoop {
             if (nowNanos > blockedSinceNanos + TIMEOUT_NANOS) {
                 abort("Cannot inject the fault \"" + step.fault().kind().id()
                         + "\", because the deployment was still unhealthy after "
-                        + Formats.timestamp(nowNanos - blockedSinceNanos) + ". Last state: "
-                        + poller.unhealthyReason());
+                        + Formats.timestamp(nowNanos - blockedSinceNanos) + " (" + poller.unhealthyReason() + ")");
             }
             return;
         }

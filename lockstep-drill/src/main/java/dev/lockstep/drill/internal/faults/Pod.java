@@ -2,6 +2,7 @@ package dev.lockstep.drill.internal.faults;
 
 import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.local.LocalProcess;
+import java.io.EOFException;
 import java.io.File;
 import java.io.IOException;
 import java.io.ObjectInputStream;
@@ -112,8 +113,8 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
     private void onTerminated(Throwable cause) {
         terminated.complete(new PodMain.Reply(
                 null,
-                "Application process " + number + " exited or sent an invalid reply (" + cause
-                        + "). See its output above"));
+                "Application process " + number + " exited or sent an invalid reply"
+                        + (cause instanceof EOFException ? "" : " (" + cause + ")") + ". See its output above"));
     }
 
     public int number() {

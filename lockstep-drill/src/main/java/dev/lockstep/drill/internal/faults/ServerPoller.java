@@ -197,11 +197,15 @@ public final class ServerPoller implements AutoCloseable {
     /** An observer's name and, for a cluster node, its view. */
     private String describe(String node) {
         ClusterView view = clusterViews.get(node);
-        return view == null
-                ? node
-                : node + " (reports " + view.nodeCount() + (view.nodeCount() == 1 ? " node" : " nodes")
-                        + ", ports of primaries with slots: " + view.ownerPorts()
-                        + (view.problems().isEmpty() ? "" : ", " + view.problems()) + ")";
+        if (view == null) {
+            return node;
+        }
+        if (view.nodeCount() == 0 && !view.problems().isEmpty()) {
+            return node + " (" + view.problems() + ")";
+        }
+        return node + " (sees " + view.nodeCount() + (view.nodeCount() == 1 ? " node" : " nodes")
+                + ", with slots served on ports " + view.ownerPorts()
+                + (view.problems().isEmpty() ? "" : ", and reports that " + view.problems()) + ")";
     }
 
     /** Why the deployment has not recovered, in a few words. */

@@ -66,8 +66,8 @@ class ClientJudgeTest {
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
         assertThat(verdict.reasons())
                 .containsExactly(
-                        "Too few calls to the affected shard during the fault \"node-2: killed, restarted later\":"
-                                + " 0, but 100 are required");
+                        "Too few calls to the affected shard during the fault"
+                                + " \"node-2: killed, restarted later\" (0 of the required 100)");
     }
 
     @Test
@@ -77,7 +77,7 @@ class ClientJudgeTest {
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
         assertThat(verdict.reasons())
                 .containsExactly(
-                        "Too few calls during the fault \"node-2: killed, restarted later\": 199, but 200 are required");
+                        "Too few calls during the fault \"node-2: killed, restarted later\" (199 of the required 200)");
     }
 
     @Test

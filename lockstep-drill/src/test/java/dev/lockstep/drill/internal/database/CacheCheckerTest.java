@@ -224,7 +224,7 @@ class CacheCheckerTest {
                         .get(0)
                         .found())
                 .extracting(Disagreement.Occurrence::evidence)
-                .containsExactly("Row 0: a read between 0.100 s and 0.110 s returned version 1 (transaction 0);"
-                        + " version 2 (transaction 2) had been committed at 0.020 s");
+                .containsExactly("Row 0: a read between 0.100 s and 0.110 s returned version 1 (transaction 0),"
+                        + " although version 2 (transaction 2) had been committed at 0.020 s");
     }
 }

@@ -94,10 +94,11 @@ class DatabaseReportTest {
         assertThat(text.lines().filter(line -> line.startsWith("    Row 0"))).hasSize(10);
         assertThat(text)
                 .contains(
-                        "    Row 0: a read between 6.000 s and 6.001 s returned version 1 (transaction 0); version 2"
-                                + " (transaction 2)"
-                                + " had been committed at 0.045 s; read by ann; bob loaded it from a replica\n",
-                        "; the invalidations lost in the last failover had been replayed by 5.000 s\n");
+                        "    Row 0: a read between 6.000 s and 6.001 s returned version 1 (transaction 0),"
+                                + " although version 2 (transaction 2)"
+                                + " had been committed at 0.045 s."
+                                + " The stale value was read by ann, after bob loaded it from a replica\n",
+                        ". Replay of the invalidations lost in the last failover had finished by 5.000 s\n");
     }
 
     @Test

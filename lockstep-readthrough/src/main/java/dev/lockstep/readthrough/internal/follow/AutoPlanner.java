@@ -117,7 +117,7 @@ final class AutoPlanner implements Planner {
             }
             if (plan.terms().size() > loggedTermCount) {
                 loggedTermCount = plan.terms().size();
-                log.info("Invalidation of the {}: {}", subjectOf(method), describe());
+                log.info("With follow=auto, the {} {}", subjectOf(method), describe());
             }
         }
 
@@ -303,8 +303,12 @@ final class AutoPlanner implements Planner {
 
     /** A problem may end with SQL to paste. */
     private static String join(Collection<String> problems) {
-        return problems.stream()
-                .reduce((first, next) -> first + (first.endsWith(";") ? "" : ".") + " It also " + next)
-                .orElseThrow();
+        return problems.stream().reduce(AutoPlanner::append).orElseThrow();
+    }
+
+    /** Adds a problem as a new sentence, without repeating advice that the text already gives. */
+    private static String append(String text, String problem) {
+        return text + (text.matches("(?s).*[.;]\\s*") ? "" : ".") + " The loader also "
+                + (text.contains(LoadReads.SEE_RULES) ? problem.replace(LoadReads.SEE_RULES, "") : problem);
     }
 }

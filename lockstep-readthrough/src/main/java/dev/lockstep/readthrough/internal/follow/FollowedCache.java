@@ -111,6 +111,11 @@ public final class FollowedCache {
         return keyspace.toString();
     }
 
+    /** Names the cache in a log line. All caches with {@code follow=auto} share one instance. */
+    private String subject() {
+        return isAuto ? "the caches with follow=auto" : "the cache '" + name() + "'";
+    }
+
     /**
      * The TTL of the generation tokens: Redis keys that each proof extends, and without which cached values are invalid. Slightly less than
      * the bound.
@@ -194,24 +199,26 @@ public final class FollowedCache {
 
     synchronized void onCleared(ClearCause cause, String detail) {
         long count = clearCounts.merge(cause, 1L, Long::sum);
-        lastClear = cause.label() + " (" + detail + ")";
+        // For these causes, the detail is only a table name, unless it already describes a TRUNCATE statement.
+        String reason = switch (cause) {
+            case TABLE -> "a row changed in " + detail;
+            case TRUNCATE -> detail.startsWith("TRUNCATE ") ? detail : "the table " + detail + " was truncated";
+            case CASCADE ->
+                "a change to " + detail + " may have affected cached rows through a cascading foreign key";
+            default -> detail;
+        };
+        lastClear = cause.label() + " (" + reason + ")";
         // Clears by a table(*) rule are routine, and are not logged. A missing proof and DDL are always logged, other
         // causes once.
         if (cause != ClearCause.TABLE && (count == 1 || cause == ClearCause.NO_PROOF || cause == ClearCause.DDL)) {
-            String reason = switch (cause) {
-                case TRUNCATE -> "a table was truncated (" + detail + ")";
-                case CASCADE ->
-                    "a change to " + detail + " may have affected cached rows through a cascading foreign key";
-                default -> detail;
-            };
-            log.info("Cleared the cache '{}' to prevent stale reads: {}", name(), reason);
+            log.info("Cleared {} to prevent stale reads: {}", subject(), reason);
         }
     }
 
     synchronized void onFollowing() {
         isFollower = true;
         if (lastFailure != null) {
-            log.info("Resumed reading the database change log for the cache '{}'", name());
+            log.info("Resumed reading the database change log for {}", subject());
         }
         lastFailure = null;
     }
@@ -221,9 +228,9 @@ public final class FollowedCache {
         isFollower = false;
         if (failure != null && !failure.equals(lastFailure)) {
             log.warn(
-                    "This process cannot follow the database change log for the cache '{}'. While no process"
-                            + " reads the log, cached values expire after {} ms. Cause: {}",
-                    name(),
+                    "This process cannot follow the database change log for {}. While no process reads the log,"
+                            + " cached values expire after {} ms. Cause: {}",
+                    subject(),
                     bound.toMillis(),
                     failure);
         }
@@ -250,7 +257,7 @@ public final class FollowedCache {
             // The status key expires one generation TTL after the proof, so its remaining TTL gives the proof's time.
             provenAtNanos = queriedAtNanos - TimeUnit.MILLISECONDS.toNanos(generationTtlMillis() - millisLeft);
             if (!isProven) {
-                log.debug("A change log follower has caught up for the cache '{}'", name());
+                log.debug("A change log follower has caught up for {}", subject());
             }
             isProven = true;
         } else if (isProven && queriedAtNanos - provenAtNanos >= TimeUnit.MILLISECONDS.toNanos(generationTtlMillis())) {

@@ -158,7 +158,7 @@ final class Follower {
             clearAllCaches(gap);
             // An event that is unreadable before the first heartbeat is likely to end the next attempt too.
             if (!hasReceivedHeartbeat && !stopped && gap.clearCause() == ClearCause.NO_KEYS) {
-                failure = "The change log follower stopped because " + gap.getMessage();
+                failure = gap.getMessage();
             }
         } catch (OpenTransactionException e) {
             failure = e.getMessage();

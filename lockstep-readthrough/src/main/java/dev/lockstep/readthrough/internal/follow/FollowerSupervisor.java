@@ -6,6 +6,7 @@ import dev.lockstep.client.View;
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.internal.format.Digest;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
+import dev.lockstep.readthrough.internal.jdbc.SqlErrors;
 import dev.lockstep.readthrough.internal.log.ChangeLog;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
 import dev.lockstep.readthrough.internal.log.FollowedSchema;
@@ -141,7 +142,7 @@ public final class FollowerSupervisor {
                 + ". ";
         try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules), null)) {
             ChangeLog.CheckResult checked = probeLog.check(
-                    warning -> log.warn("The cache '{}' may have a low hit rate: {}", cache.name(), warning));
+                    warning -> log.warn("The cache '{}' may have a low hit rate. {}", cache.name(), warning));
             // The gate is the caches' state row. Reading it updates primaryServer(), the database server that the
             // caches use.
             dependencies.gate().readFresh();
@@ -166,7 +167,10 @@ public final class FollowerSupervisor {
             boolean isAuthFailure = String.valueOf(e.getSQLState()).startsWith("28");
             throw new DatabaseException(
                     DatabaseException.Reason.OTHER,
-                    errorPrefix + e.getMessage() + (isAuthFailure ? ". " + SettingNames.LOGIN_HINT : ""),
+                    errorPrefix
+                            + (isAuthFailure
+                                    ? SqlErrors.oneLineMessage(e) + " " + SettingNames.LOGIN_HINT
+                                    : e.getMessage()),
                     e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -174,8 +178,8 @@ public final class FollowerSupervisor {
         }
         String redisError = dependencies.scripts().findPermissionError(cache);
         if (redisError != null) {
-            throw new DatabaseException(errorPrefix + "Redis returned: " + redisError
-                    + ". The Redis user needs +eval +get +set +del +time +pttl +pexpireat");
+            throw new DatabaseException(errorPrefix + "Redis rejected a required command (" + redisError.strip()
+                    + "). The Redis user needs +eval +get +set +del +time +pttl +pexpireat");
         }
     }
 

@@ -29,9 +29,9 @@ final class LoadReads {
     private static final int MAX_PROBLEMS = 32;
     private static final int UUID_BYTES = 16;
 
-    private static final String SEE_RULES =
-            ". Lockstep cannot determine which tables this SQL depends on. Rewrite the SQL, or replace follow=auto with"
-                    + " follow rules that list the tables";
+    static final String SEE_RULES =
+            ". Lockstep cannot tell when the result of such SQL changes. Rewrite the SQL, or replace follow=auto with"
+                    + " follow rules that list the tables it reads";
 
     /**
      * One read of a table.

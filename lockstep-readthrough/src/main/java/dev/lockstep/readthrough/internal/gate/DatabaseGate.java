@@ -29,7 +29,6 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.Semaphore;
@@ -457,10 +456,10 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         if (unsupportedReason != null) {
             // Replies of such an endpoint carry no replication ID that matches the gate, so none is a hit.
             warnings.warnOnce(
-                    "Caches with the consistency level never-older are bypassed: every value is read from the"
-                            + " database. {} Use an endpoint that reports its replication state, or switch to the level"
-                            + " 'soon-equal', which allows briefly stale reads.",
-                    Promise.describe(Map.of(Promise.DATABASE_CACHE, unsupportedReason)));
+                    "Caches with the consistency level never-older are bypassed, because {}. Every value is read from"
+                            + " the database. Use a Redis endpoint that reports its replication state, or switch to the"
+                            + " level soon-equal, which allows briefly stale reads. See docs/guarantees.md.",
+                    unsupportedReason);
         }
         for (Shard shard : topology.shards()) {
             Node primary = shard.primary();

@@ -98,7 +98,8 @@ public final class MultiSchemaGate implements Gate {
     private BitSet freeLocksInSchema(String schema, BitSet lockIds) {
         try {
             if (!SAFE_SCHEMA_NAME.matcher(schema).matches()) {
-                throw new DatabaseException("The schema name contains unsupported characters.");
+                throw new DatabaseException("Lockstep supports only letters, digits, spaces and _$.- in a schema name,"
+                        + " so rename that schema.");
             }
             return delegate.freeLocksInSchema(schema, lockIds);
         } catch (DatabaseException e) {
@@ -106,9 +107,9 @@ public final class MultiSchemaGate implements Gate {
                 return lockIds; // no writer on this server can hold them
             }
             warnings.warnOnce(
-                    "The cache '{}' is bypassed to avoid stale reads: it is shared with an application in the schema"
-                            + " {}, whose open transactions Lockstep cannot check. Cause: {} If that application has been"
-                            + " retired, delete the Redis key lockstep:cache:{}:schemas",
+                    "The cache '{}' is bypassed, because Lockstep cannot check for open transactions in the schema"
+                            + " '{}', whose application shares this cache. {} If that application no longer runs,"
+                            + " delete the Redis key lockstep:cache:{}:schemas",
                     keyspace,
                     schema,
                     SqlErrors.oneLineMessage(e),
@@ -163,13 +164,13 @@ public final class MultiSchemaGate implements Gate {
     private void warnOfOtherSchemas(Set<String> otherSchemas) {
         if (!otherSchemas.isEmpty()) {
             warnings.warnOnce(
-                    "Several applications share the cache '{}', but have their Lockstep tables in different schemas:"
-                            + " {} and {}. They overwrite each other's entries and may read stale values. If they cache"
-                            + " different data, rename one of the caches. Otherwise, use one set of Lockstep tables, by"
-                            + " passing the same DataSource as the third argument of CachedDatabase.of",
-                    keyspace,
+                    "Applications with Lockstep tables in different schemas ('{}', '{}') share the cache '{}', so they"
+                            + " overwrite each other's entries and may read stale values. If they cache different data,"
+                            + " rename one of the caches. Otherwise, point them all at one schema with the"
+                            + " dedicatedSource argument of CachedDatabase.of",
                     delegate.schema(),
-                    otherSchemas);
+                    String.join("', '", otherSchemas),
+                    keyspace);
         }
     }
 

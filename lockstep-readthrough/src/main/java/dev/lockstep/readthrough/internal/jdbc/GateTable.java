@@ -92,7 +92,7 @@ public final class GateTable {
             aliveTableDeniedIn = serverSession;
             warnings.warnOnce(
                     "Cannot access the table lockstep_alive: {} Caching is not affected, and you can drop this"
-                            + " obsolete table. If you previously reset the cache by emptying this table, run this instead:"
+                            + " obsolete table. Emptying it no longer resets the caches; to reset them, run:"
                             + " update lockstep_gate set state = '', version = version + 1",
                     SqlErrors.oneLineMessage(error));
         }
