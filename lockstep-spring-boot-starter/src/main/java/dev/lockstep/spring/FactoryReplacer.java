@@ -14,7 +14,6 @@ import dev.lockstep.topology.Promise;
 import java.time.Duration;
 import java.util.IdentityHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
@@ -73,9 +72,9 @@ final class FactoryReplacer
         String reason = factory.lockstep().topology().unkeptPromises().get(Promise.DURABLE_WRITES);
         if (reason != null) {
             throw StartupFailures.of("lockstep.durability.replicas is " + durability.replicas() + ", but "
-                    + factory.internals().deployment() + " would reject every write. "
-                    + Promise.describe(Map.of(Promise.DURABLE_WRITES, reason))
-                    + " Remove the property, or use an endpoint that reports its replication state");
+                    + factory.internals().deployment() + " would reject every write, because " + reason + " (see"
+                    + " docs/guarantees.md). Remove the property, or use an endpoint that reports its replication"
+                    + " state");
         }
     }
 

@@ -205,7 +205,8 @@ class EndpointsIT {
                                         .getDetails()
                                         .toString()
                                         .contains(
-                                                "0 of 0 replicas reachable, not counting 2 in sync at unreachable addresses"));
+                                                "0 of 0 replicas reachable, plus 2 in sync but unreachable from"
+                                                        + " this process"));
                     });
         }
     }

@@ -97,7 +97,7 @@ class FactoryReplacerIT {
                 .withPropertyValues("spring.data.redis.timeout=300ms")
                 .run(application -> assertThat(log)
                         .contains("does not apply to Lockstep calls")
-                        .doesNotContain("these Lettuce options", "does not use Lockstep"));
+                        .doesNotContain("the Lettuce options", "does not use Lockstep"));
         var hasty = LettuceClientConfiguration.builder()
                 .commandTimeout(Duration.ofMillis(200))
                 .clientOptions(ClientOptions.builder()

@@ -183,7 +183,8 @@ public final class Backup {
         } catch (OperatorNeededException e) {
             throw e.toApiException();
         } catch (IOException e) {
-            throw new SyncException("Cannot unpin '" + name + "' in the backup " + folder + ": " + e, e);
+            throw new SyncException("Cannot unpin '" + name + "' in the backup " + folder + ": "
+                    + BackupArchive.describeFailure(e), e);
         }
     }
 
@@ -214,7 +215,7 @@ public final class Backup {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            throw new SyncException("The backup in " + folder + " failed: " + e, e);
+            throw new SyncException("The backup in " + folder + " failed: " + BackupArchive.describeFailure(e), e);
         }
     }
 }

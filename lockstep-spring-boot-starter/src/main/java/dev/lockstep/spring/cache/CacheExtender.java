@@ -105,7 +105,7 @@ final class CacheExtender {
                     name,
                     e.getMessage()
                             + (needsSynchronousWrites
-                                    ? ". Since reads go to replicas, also configure its RedisCacheWriter with"
+                                    ? ". Since reads go to replicas, also configure the cache's RedisCacheWriter with"
                                             + " immediateWrites()"
                                     : ""));
             return cache;
@@ -188,7 +188,8 @@ final class CacheExtender {
             features.addLimitation(
                     property,
                     cache.getName(),
-                    "time-to-idle is enabled, and near cache hits would not reset the TTL in Redis");
+                    "time-to-idle is enabled, and near cache hits would not reset the TTL in Redis. Disable"
+                            + " time-to-idle for this cache, or remove the property");
         } else if (nearPattern != null) {
             nearCache = features.nearCache(managerName, cacheContext.factory(), nearPattern);
         }

@@ -48,6 +48,9 @@ final class CacheManagerPostProcessor
 
     private static final Logger log = LoggerFactory.getLogger(CacheManagerPostProcessor.class);
 
+    /** Follows "the cache manager" in messages about a manager that has no bean name. */
+    private static final String UNNAMED_MANAGER = "of the CachingConfigurer";
+
     private final ConfigurableListableBeanFactory beans;
     /** The operations of the application's cache annotations, by cache name. */
     private final SingletonSupplier<Map<String, List<CacheOperation>>> operations;
@@ -163,7 +166,8 @@ final class CacheManagerPostProcessor
     private String addExtensionFailure(String manager, IllegalStateException cause) {
         return extensionFailures.computeIfAbsent(
                 manager,
-                any -> "Lockstep's cache features are disabled for the cache manager '" + manager + "', because "
+                any -> "Lockstep's cache features are disabled for the cache manager "
+                        + (manager.startsWith(UNNAMED_MANAGER) ? manager : "'" + manager + "'") + ", because "
                         + cause.getMessage());
     }
 
@@ -214,7 +218,7 @@ final class CacheManagerPostProcessor
             declared.forEach((name, manager) -> extendWithin(manager, name));
             Object preferred = defaultManager();
             if (preferred != null && !declared.containsValue(preferred)) {
-                extendWithin(preferred, "of the CachingConfigurer");
+                extendWithin(preferred, UNNAMED_MANAGER);
             }
             List<RedisCacheManager> defaults = preferred == null ? List.of() : managersWithin(preferred);
             all = new ArrayList<>(extenders.values());

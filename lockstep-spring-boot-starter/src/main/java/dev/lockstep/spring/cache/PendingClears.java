@@ -169,7 +169,7 @@ final class PendingClears implements AutoCloseable {
             boolean outage = OutageTracker.isOutage(failure);
             if (!outage && !closed && factory.isRunning() && warned.add(scope.cache())) {
                 log.warn(
-                        "Cannot clear the cache '{}': {}. This process bypasses the cache and keeps retrying",
+                        "Cannot clear the cache '{}'. This process bypasses the cache and keeps retrying. Cause: {}",
                         scope.cache().getName(),
                         NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
             }

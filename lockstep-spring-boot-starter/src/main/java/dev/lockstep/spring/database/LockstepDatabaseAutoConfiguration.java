@@ -191,7 +191,7 @@ public class LockstepDatabaseAutoConfiguration {
                                 && one.getValue().database() != Level.NONE)
                         .findFirst()
                         .orElseThrow();
-                throw StartupFailures.of("lockstep.cache." + first.getKey()
+                throw StartupFailures.of(CacheNames.property("lockstep.cache", first.getKey())
                         + (first.getValue().follow().isEmpty() ? ".database" : ".follow")
                         + " is set, but lockstep-readthrough is missing. Add the dependency"
                         + " dev.lockstep:lockstep-readthrough, or remove the property");

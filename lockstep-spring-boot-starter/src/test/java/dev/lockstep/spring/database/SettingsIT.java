@@ -301,7 +301,8 @@ class SettingsIT {
                         properties[2],
                         "lockstep.cache.prices.data-source=third"))
                 .hasMessageContaining("There is no DataSource 'third'")
-                .hasMessageContaining("lockstep.cache.prices.data-source=first or second");
+                .hasMessageContaining("lockstep.cache.prices.data-source to the DataSource that holds the cached"
+                        + " data: first or second");
         try (ConfigurableApplicationContext shop = Shop.start(redis, "", TwoDatabases.class, properties)) {
             Shop.Prices prices = shop.getBean(Shop.Prices.class);
             Stock stock = shop.getBean(Stock.class);

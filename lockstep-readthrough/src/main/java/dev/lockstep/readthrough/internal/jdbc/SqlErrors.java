@@ -54,8 +54,8 @@ public final class SqlErrors {
     static DatabaseException rowsMissing(Dialect dialect, String seenAndExpected) {
         return new DatabaseException(
                 Reason.TABLE_MISSING,
-                seenAndExpected + " Run the migration for " + dialect + " again to add the missing rows: "
-                        + dialect.migrationFile() + " from the lockstep-readthrough jar.");
+                seenAndExpected + " Run the migration for " + dialect + " again to add the missing rows ("
+                        + dialect.migrationFile() + " in the lockstep-readthrough jar).");
     }
 
     /** This connection leads to a copy of the database, which does not see the writers' locks. */
@@ -65,13 +65,16 @@ public final class SqlErrors {
     }
 
     private static String readOnlyMessage(String detail) {
-        return "This connection is read-only: " + detail
+        return "The database connection is read-only: " + detail
                 + " The cache requires a read-write connection to the primary.";
     }
 
     /** In one line, with a full stop. */
     public static String oneLineMessage(SQLException error) {
-        String message = String.valueOf(error.getMessage()).strip().replaceAll("\\s+", " ");
+        String message = String.valueOf(error.getMessage())
+                .replaceAll("^ERROR: |\\s+Position: \\d+", "")
+                .strip()
+                .replaceAll("\\s+", " ");
         return message.endsWith(".") ? message : message + ".";
     }
 }

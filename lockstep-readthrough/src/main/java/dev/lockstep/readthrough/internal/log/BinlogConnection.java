@@ -81,7 +81,7 @@ final class BinlogConnection {
 
     private static SQLException describeFailure(MysqlHost host, Throwable cause) {
         String message = "The change log follower cannot open the binlog at " + host + ": "
-                + (cause instanceof ServerException ? cause.getMessage() : cause);
+                + reasonOf(cause);
         if (cause instanceof SSLException) {
             return new SQLInvalidAuthorizationSpecException(
                     message + ". Check the trust store or serverSslCert setting in the URL or the DataSource",
@@ -164,5 +164,14 @@ final class BinlogConnection {
         } catch (IOException e) {
             // The socket is abandoned anyway.
         }
+    }
+
+    private static String reasonOf(Throwable cause) {
+        if (cause instanceof TimeoutException) {
+            return "the server did not respond within " + LogResources.NETWORK_TIMEOUT_MILLIS / 1_000 + " s";
+        }
+        return cause instanceof IOException failure && failure.getMessage() != null
+                ? SetUpProblems.describe(failure)
+                : cause.toString();
     }
 }

@@ -126,11 +126,16 @@ final class BinlogDecoder extends EventDeserializer {
                     isDisconnect
                             ? cause
                             : new LogGapException(
-                                    ClearCause.NO_KEYS, "the binlog contains an unreadable event: " + cause));
+                                    ClearCause.NO_KEYS, "the binlog contains an unreadable event ("
+                                            + reasonOf(cause) + ")"));
         } catch (IOException e) {
             onFailure.accept(e);
         }
         throw new EOFException("the connection was closed"); // ends the library's loop
+    }
+
+    private static String reasonOf(Throwable cause) {
+        return cause instanceof IOException && cause.getMessage() != null ? cause.getMessage() : cause.toString();
     }
 
     private void deliver(ByteArrayInputStream in) throws IOException {
@@ -154,8 +159,8 @@ final class BinlogDecoder extends EventDeserializer {
             return new TableMapEventDataDeserializer().deserialize(new ByteArrayInputStream(event));
         } catch (RuntimeException e) {
             throw new IOException(
-                    table.getTable()
-                            + " has a column type that the binlog library does not support, such as COMPRESSED",
+                    "the table " + table.getTable() + " has a column type that the binlog library does not support,"
+                            + " such as COMPRESSED",
                     e);
         }
     }

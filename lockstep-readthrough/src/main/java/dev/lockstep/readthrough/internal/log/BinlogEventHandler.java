@@ -223,11 +223,11 @@ final class BinlogEventHandler {
             String word = StatementEffect.firstWord(sql);
             throw new LogGapException(
                     word.equals("TRUNCATE") ? ClearCause.TRUNCATE : ClearCause.DDL,
-                    word + " statement on a followed table");
+                    word + " was run on a followed table");
         }
         if (effect == StatementEffect.CHANGES_ROWS) {
             String detail = "the binlog contains a statement-format " + StatementEffect.firstWord(sql)
-                    + " instead of row" + " events";
+                    + " instead of row events; use binlog_format=ROW in every session";
             cacheNames.forEach(cache -> buffer.addClear(cache, ClearCause.NO_KEYS, detail));
         }
     }

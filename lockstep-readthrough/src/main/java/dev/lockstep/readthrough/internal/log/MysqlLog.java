@@ -105,14 +105,23 @@ final class MysqlLog implements ChangeLog {
                 .forEach((setting, value) -> {
                     if (hasSetting(setting, value)) {
                         warnings.accept(setting + " is " + value
-                                + ", so the binlog omits the key columns of some changed rows. For each such row,"
-                                + " Lockstep clears the whole cache, which lowers the hit rate");
+                                + ", so Lockstep cannot read the key columns of some changed rows from the binlog."
+                                + " Each such change clears the whole cache. To avoid this, set " + setting
+                                + " to " + recommendedValue(setting));
                     }
                 });
         return new CheckResult(
                 resolved,
                 ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()))
                         .server());
+    }
+
+    private static String recommendedValue(String setting) {
+        return switch (setting) {
+            case "binlog_row_image" -> "FULL";
+            case "log_bin_compress" -> "OFF";
+            default -> "an empty string";
+        };
     }
 
     private MysqlSetUp setUp(SetUpProblems problems) {
@@ -225,7 +234,8 @@ final class MysqlLog implements ChangeLog {
         }
         if (!isLogged.test(factory.gateSql().schema())) {
             problems.add("binlog_do_db or binlog_ignore_db excludes the table "
-                    + factory.gateSql().table() + " from the binlog");
+                    + factory.gateSql().table() + " from the binlog. Change that setting so that the table's"
+                    + " database is logged");
         }
     }
 

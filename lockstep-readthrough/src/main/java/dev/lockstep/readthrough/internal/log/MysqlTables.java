@@ -312,15 +312,17 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
                 result.problemsOf(rule)
                         .add(
                                 rule,
-                                "refers to " + table + ", which is not an InnoDB table (" + tableRow.text(2) + ")"
-                                        + ". List the InnoDB tables that the values come from");
+                                "refers to " + table + ", which is not an InnoDB table ("
+                                        + (tableRow.text(2).equals("a view") ? "it is " : "its engine is ")
+                                        + tableRow.text(2) + "). List the InnoDB tables that the values come from");
                 return null;
             }
             if (!isLogged.test(table.schema())) {
                 result.problemsOf(rule)
                         .add(
                                 rule,
-                                "needs " + table + ", which binlog_do_db or binlog_ignore_db excludes from the binlog");
+                                "needs " + table + ", which binlog_do_db or binlog_ignore_db excludes from the"
+                                        + " binlog. Change that setting so that the table's database is logged");
             }
             return table;
         }

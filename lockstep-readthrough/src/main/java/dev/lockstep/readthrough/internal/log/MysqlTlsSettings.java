@@ -153,7 +153,7 @@ public final class MysqlTlsSettings {
                 Map.of());
         if (ofPool.mode().isAtLeast(Mode.REQUIRED) && !ofFollower.mode().isAtLeast(ofPool.mode())) {
             return "The change log follower's URL has the TLS mode " + ofFollower.mode() + ", but the DataSource has "
-                    + ofPool.mode() + ". Add the DataSource's TLS settings to that URL: " + SettingNames.URL_HINT;
+                    + ofPool.mode() + ". To give the follower the DataSource's TLS settings, " + SettingNames.URL_HINT;
         }
         return Stream.of("socketFactory", "tlsSocketType")
                 .filter(plugin -> ofFollower.get(plugin) != null)

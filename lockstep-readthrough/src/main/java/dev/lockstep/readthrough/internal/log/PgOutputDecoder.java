@@ -82,7 +82,8 @@ final class PgOutputDecoder {
                 buffer.addClear(
                         dependency.cache(),
                         ClearCause.NO_KEYS,
-                        "the WAL stream is missing the column " + String.join(" or ", dependency.columns()) + " of "
+                        "the WAL stream is missing " + (dependency.columns().size() == 1 ? "the column " : "one of"
+                                + " the columns ") + String.join(", ", dependency.columns()) + " of "
                                 + dependency.table());
             }
         }

@@ -62,7 +62,7 @@ final class PostgresLog implements ChangeLog {
             "select coalesce(pg_current_wal_lsn() - restart_lsn > ?::numeric, false) from pg_replication_slots where slot_name = ?::name";
 
     private static final String OLDEST_WRITER = """
-            select format('that of pid %s in the database %s', pid, datname), age(backend_xid)
+            select format('the transaction of pid %s in the database %s', pid, datname), age(backend_xid)
             from pg_stat_activity where backend_xid is not null
             union all select format('the prepared transaction %L in the database %s', gid, database), age(transaction)
             from pg_prepared_xacts order by 2 desc limit 1""";

@@ -78,7 +78,8 @@ enum PostgresPublication {
             case TO_REPLACE ->
                 problems.add(
                         wrongOptions
-                                + ". The SQL below recreates it with only the followed tables, because changing its"
+                                + ". The SQL below recreates the publication with only the followed tables, because"
+                                + " changing its"
                                 + " options could make updates fail on tables without a replica identity",
                         "drop publication lockstep",
                         "create publication lockstep");

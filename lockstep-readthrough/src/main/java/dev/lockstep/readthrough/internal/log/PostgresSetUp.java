@@ -35,8 +35,8 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
             problems.add("wal_level is " + settings.text(0)
                     + "; expected logical. Changing it requires a restart of PostgreSQL"
                     + (settings.isTrue(1)
-                            ? ". Change wal_level on the server's command line, where it is currently set."
-                                    + " ALTER SYSTEM has no effect"
+                            ? ". The current value comes from the server's command line, so change it there; ALTER"
+                                    + " SYSTEM has no effect"
                             : ""));
             change("wal_level = logical", "rds.logical_replication = 1");
         }
@@ -76,7 +76,8 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
         if (!role.isTrue(2)) {
             problems.add(
                     "The user " + role.text(0) + " is not allowed to read the change log ("
-                            + SetUpProblems.describe(failure) + ")",
+                            + SetUpProblems.describe(failure.getCause() instanceof SQLException reply ? reply
+                            : failure) + ")",
                     grantReplicationSql(role));
         } else if (!TOO_MANY_CONNECTIONS.equals(failure.getSQLState())) { // as when many pods start at once
             problems.add(SetUpProblems.describe(failure)
@@ -112,8 +113,8 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
     private void addHostRule(Row role, SQLException refusal) throws SQLException {
         if (Hosting.ofPostgres(queries).isAmazon()) {
             problems.add(SetUpProblems.describe(refusal)
-                    + ". Amazon RDS returns this error if rds.force_ssl is on, and the connection has no TLS. Add"
-                    + " sslmode=require: " + SettingNames.URL_HINT);
+                    + ". Amazon RDS returns this error if rds.force_ssl is on and the connection has no TLS. To add"
+                    + " sslmode=require, " + SettingNames.URL_HINT);
             return;
         }
         Row own = queries.queryOne("select ssl from pg_stat_ssl where pid = pg_backend_pid()");

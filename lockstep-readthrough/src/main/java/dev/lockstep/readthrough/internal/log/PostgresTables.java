@@ -125,7 +125,8 @@ record PostgresTables(
             List<Table> tree = tables.tree(rule);
             if (tree.isEmpty()) {
                 result.problemsOf(rule)
-                        .add(rule, "matches no table" + (rule.schema() == null ? " in the schemas " + schemas : ""));
+                        .add(rule, "matches no table" + (rule.schema() == null ? " in the search path ("
+                                + String.join(", ", schemas) + ")" : ""));
                 return;
             }
             Map<String, List<Column>> keyColumnsByOid = findKeyColumns(rule, tree);
@@ -224,7 +225,7 @@ record PostgresTables(
             String requirement = "needs a replica identity on " + table.name()
                     + (columns.isEmpty()
                             ? ""
-                            : " that includes the column "
+                            : " that includes the " + (columns.size() == 1 ? "column " : "columns ")
                                     + columns.stream().map(Column::name).collect(Collectors.joining(" and ")));
             if (table.hasUnpublishedIdentity()) {
                 requirement += ". The current replica identity contains a generated column, so PostgreSQL rejects"
@@ -233,8 +234,8 @@ record PostgresTables(
             if (table.hasColumnList()) { // with a full identity, updates would fail
                 problems.add(
                         rule,
-                        requirement + ". Use REPLICA IDENTITY USING INDEX. REPLICA IDENTITY FULL is not possible,"
-                                + " because the table is published with a column list");
+                        requirement + ". The table is published with a column list, which rules out REPLICA"
+                                + " IDENTITY FULL, so use REPLICA IDENTITY USING INDEX");
                 return false;
             }
             if (!table.hasGeneratedColumns()) {

@@ -72,7 +72,7 @@ final class RuleResolution {
                         rule,
                         "refers to the unknown column " + missing + ". Available columns: "
                                 + String.join(", ", names)
-                                + ". Check the spelling. If you meant literal text, put it in single quotes");
+                                + ". If you meant literal text, put it in single quotes");
     }
 
     void warnOfTableWithoutColumn(Rule rule, String table) {
@@ -126,10 +126,11 @@ final class RuleResolution {
         if (kind == KeyKind.OPAQUE) {
             problems.warn(
                     rule,
-                    "cannot distinguish rows by " + inEachTable.get(0).name + ", because Lockstep cannot convert the"
-                            + " column to a cache key: its type is "
+                    "cannot distinguish rows by " + inEachTable.get(0).name + ", because Lockstep cannot convert"
+                            + " that column to a cache key ("
+                            + (kinds.size() == 1 ? "its type is " : "its type differs between tables: ")
                             + inEachTable.stream().map(Column::type).distinct().collect(Collectors.joining(" and "))
-                            + ". A change to one row also evicts the entries of other rows, which lowers the hit rate");
+                            + "). A change to one row also evicts the entries of other rows");
         }
         return kind;
     }

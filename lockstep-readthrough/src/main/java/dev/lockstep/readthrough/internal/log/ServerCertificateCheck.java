@@ -67,7 +67,8 @@ record ServerCertificateCheck(
             names.add(commonName);
         }
         throw new CertificateException("The database server's certificate does not match the URL's host, " + host
-                + ". The certificate is for " + (names.isEmpty() ? "no host name" : String.join(", ", names)));
+                + ". The certificate " + (names.isEmpty() ? "contains no host name" : "is for "
+                + String.join(", ", names)));
     }
 
     private static @Nullable String commonName(X509Certificate certificate) throws CertificateException {

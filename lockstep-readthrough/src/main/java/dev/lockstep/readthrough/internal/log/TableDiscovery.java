@@ -167,7 +167,7 @@ public final class TableDiscovery {
                     ? SettingNames.TABLES_ADVICE
                     : listIt + "; the SQL to publish it safely is then printed at the next startup";
         }
-        return (selection.isEmpty() ? "Run: " : listIt + ", and run: ")
+        return (selection.isEmpty() ? "To follow it, run: " : listIt + ", and run: ")
                 + (table.isSafeToPublish() ? "" : "alter table " + table.quotedName() + " replica identity full; ")
                 + "alter publication lockstep add table " + table.quotedName() + ";";
     }
@@ -185,8 +185,8 @@ public final class TableDiscovery {
                     sql.isEmpty()
                             ? unfollowed(
                                     view,
-                                    "is a view whose definition the change log user cannot read. Grant that user"
-                                            + " SHOW VIEW")
+                                    "is a view whose definition Lockstep cannot read. Grant SHOW VIEW to the"
+                                            + " database user that reads the change log")
                             : new Relation(
                                     fold(view.schema()), fold(view.name()), null, SqlScanner.scan(sql, isMysql), null));
         }

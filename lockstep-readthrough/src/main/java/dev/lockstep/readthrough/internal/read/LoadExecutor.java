@@ -158,7 +158,7 @@ public final class LoadExecutor<K, V> {
         if (e instanceof InterruptedException) {
             Thread.currentThread().interrupt();
         }
-        return new LoadException("The value could not be loaded: " + e.getMessage(), e);
+        return new LoadException("The value could not be loaded: " + (e.getMessage() == null ? e : e.getMessage()), e);
     }
 
     /**

@@ -72,7 +72,8 @@ public final class StatementLog {
             searchPaths.clear(); // it may change them
         }
         if (executions.size() >= MAX_STATEMENTS) {
-            markIncomplete("ran more than " + MAX_STATEMENTS + " different statements");
+            markIncomplete("ran more than " + MAX_STATEMENTS + " different statements, too many for Lockstep to"
+                    + " track");
             return;
         }
         executions.add(new Execution(

@@ -58,11 +58,12 @@ public final class InterceptionCheck implements SmartInitializingSingleton, Effe
         if (advisors.intercepts(name) || bean instanceof ScopedObject) {
             return;
         }
-        String finding = "is not intercepted by Spring's caching proxy, so the caches " + caches + " may return stale"
+        String finding = "is not intercepted by Spring's caching proxy, so its caches ("
+                + String.join(", ", caches) + ") may return stale"
                 + " values or stay empty. "
                 + (bean instanceof Advised proxy && proxy.isFrozen()
-                        ? "Its proxy is frozen; remove setFrozen(true)"
-                        : "It was registered as an existing singleton, or created early for an ordered"
+                        ? "The bean's proxy is frozen; remove setFrozen(true)"
+                        : "The bean was registered as an existing singleton, or created early for an ordered"
                                 + " BeanPostProcessor or a BeanFactoryPostProcessor. Declare it with @Bean or"
                                 + " @Component, and inject it into post-processors through an ObjectProvider or with"
                                 + " @Lazy");

@@ -56,8 +56,9 @@ final class DeferredSubscription extends AbstractSubscription {
             }
         } catch (RedisCommandExecutionException refused) {
             log.error(
-                    "Redis rejected the Pub/Sub subscription, so no messages will be received. Channels and patterns"
-                            + " affected: {}. If the error is NOPERM, grant the Redis user access to them",
+                    "Redis rejected the Pub/Sub subscription, so no messages will be received on its channels and"
+                            + " patterns ({} in total). If the error is NOPERM, grant the Redis user access to"
+                            + " those channels",
                     subscriptionCount(),
                     refused);
         } catch (RedisException unavailable) {

@@ -361,7 +361,7 @@ public final class DatabaseCaches
                                 + " this warning if the cache is only used programmatically or by a lazy bean. Cache"
                                 + " names found in annotations: {}",
                         group.propertyPrefix(),
-                        annotated);
+                        annotated.isEmpty() ? "none" : annotated);
             }
         }
     }
@@ -413,7 +413,7 @@ public final class DatabaseCaches
             group.opener.get();
             return true;
         } catch (DataAccessResourceFailureException e) {
-            log.warn("{}. Retrying on the next call", e.getMessage());
+            log.warn("{}. Retrying on the next call", String.valueOf(e.getMessage()).replaceFirst("\\.$", ""));
             return false;
         }
     }

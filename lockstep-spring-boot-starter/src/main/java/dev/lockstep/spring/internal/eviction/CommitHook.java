@@ -62,7 +62,8 @@ public final class CommitHook implements TransactionExecutionListener, BeanPostP
 
     static DataAccessResourceFailureException notPrepared(Exception cause) {
         return new DataAccessResourceFailureException(
-                "The transaction is rolled back, because its cache entries could not be invalidated before the commit: "
+                "The transaction is rolled back, because its cache entries could not be invalidated before the"
+                        + " commit. Cause: "
                         + cause.getMessage(),
                 cause);
     }

@@ -89,7 +89,7 @@ public final class Evictor {
                     "Cannot evict an entry of the cache '{}'; it may be stale until it expires. The method call"
                             + " fails, but its committed changes remain. Cause: {}",
                     eviction.cacheName(),
-                    e.toString());
+                    e.getMessage() == null ? e.toString() : e.getMessage());
             if (call != null) {
                 call.onEvictionFailed(id);
             }

@@ -80,7 +80,7 @@ public final class CacheOpener {
     public String describeFollowStatus() {
         OpenCache opened = this.opened;
         if (opened == null && lastFailure instanceof IllegalStateException misconfiguration) {
-            return "initialization failed, so cache calls fail: " + misconfiguration.getMessage();
+            return "initialization failed, so cache calls fail. Cause: " + misconfiguration.getMessage();
         }
         return opened == null
                 ? "not initialized yet, because the database was unavailable"

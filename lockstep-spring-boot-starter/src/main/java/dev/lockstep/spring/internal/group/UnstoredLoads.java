@@ -31,8 +31,8 @@ public final class UnstoredLoads {
     public enum Reason {
         TRANSACTION("they were read in a transaction that may have seen uncommitted or outdated rows (for example,"
                 + " its own writes or an older snapshot). Call the cached method before the transaction begins, or"
-                + " annotate it with @Transactional(propagation = REQUIRES_NEW). REQUIRES_NEW can deadlock unless"
-                + " the connection pool size is at least the number of concurrent transactions plus 2"),
+                + " annotate it with @Transactional(propagation = REQUIRES_NEW). To avoid deadlock, the latter"
+                + " needs one pooled connection per concurrent transaction, plus 2"),
         OLD_ENTITY("they may come from a JPA entity that the request or transaction had already loaded. Pass IDs"
                 + " instead of entities, and query the method's return values directly, using a DTO projection or"
                 + " a query such as \"select p.price from Product p\""),

@@ -148,8 +148,8 @@ public final class ValueSources implements AutoCloseable {
                     + " spring-boot-starter-jdbc and spring.datasource.url, or use database=soon-equal, which needs"
                     + " no DataSource but allows briefly stale reads";
         }
-        String advice = "Select the DataSource of the cached data with " + group.propertyPrefix() + ".data-source="
-                + String.join(" or ", beanNames);
+        String advice = "Set " + group.propertyPrefix() + ".data-source to the DataSource that holds the cached"
+                + " data: " + String.join(" or ", beanNames);
         return configuredName == null
                 ? property + " is set, but there are " + beanNames.length + " DataSources, and none is" + " @Primary. "
                         + advice

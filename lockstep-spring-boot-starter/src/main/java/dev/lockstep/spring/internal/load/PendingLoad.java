@@ -426,10 +426,11 @@ public final class PendingLoad {
         if ((strict || (source.supportsServerCheck() && !cache.group().settings.followsAuto()))
                 && cache.group().shouldLog("unseen load")) {
             log.warn(
-                    "Lockstep detected no database query while a value for the cache '{}' was being loaded, so it"
-                            + " cannot verify that the value is current. {} {}.strict=true. Run the query on the calling"
+                    "Lockstep detected no database query while a value for the cache '{}' was being loaded. {}"
+                            + " {}.strict=true. Run the query on the calling"
                             + " thread, using JdbcTemplate, JPA, MyBatis or a @Transactional method. If the values do not come"
-                            + " from a database, set database=none for this cache; @CachePut cannot store them otherwise",
+                            + " from a database, set database=none for this cache, which also lets @CachePut store"
+                            + " them",
                     cache.name(),
                     strict
                             ? "Such values may be stale, and are not cached because you set"

@@ -55,7 +55,7 @@ public record CacheManagerAccessor(RedisCacheManager manager) {
         if (method == null) {
             throw new IllegalStateException(
                     "this version of Spring Data Redis is not supported (missing method RedisCacheManager." + name
-                            + "())");
+                            + "()). Upgrade Lockstep, or downgrade Spring Data Redis");
         }
         ReflectionUtils.makeAccessible(method);
         return ReflectionUtils.invokeMethod(method, manager, arguments);

@@ -104,7 +104,8 @@ public enum PrivateField {
         Field found = find();
         if (found == null) {
             throw new IllegalStateException(
-                    "this version of Spring is not supported (missing field " + shortName() + ")");
+                    "this version of Spring is not supported (missing field " + shortName() + "). Upgrade Lockstep,"
+                            + " or downgrade Spring");
         }
         return found;
     }

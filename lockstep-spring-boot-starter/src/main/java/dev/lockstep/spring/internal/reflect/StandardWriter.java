@@ -62,7 +62,7 @@ public record StandardWriter(RedisCacheWriter writer) {
                     batchStrategy(),
                     /* asynchronousWrites */ false);
         } catch (NoSuchMethodException e) {
-            throw missing("a constructor");
+            throw missing("the expected constructor");
         }
     }
 
@@ -83,6 +83,7 @@ public record StandardWriter(RedisCacheWriter writer) {
 
     private static IllegalStateException missing(String member) {
         return new IllegalStateException(
-                "this version of Spring Data Redis is not supported (its cache writer" + " lacks " + member + ")");
+                "this version of Spring Data Redis is not supported (its cache writer" + " lacks " + member + ")."
+                        + " Upgrade Lockstep, or downgrade Spring Data Redis");
     }
 }

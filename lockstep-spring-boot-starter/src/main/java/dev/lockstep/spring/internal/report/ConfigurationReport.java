@@ -181,7 +181,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
                             + " BeanFactoryPostProcessor through an ObjectProvider");
         }
         boolean jedis = "jedis".equalsIgnoreCase(context.getEnvironment().getProperty("spring.data.redis.client-type"));
-        return FactoryStatus.bypassing("It is a " + type.getName()
+        return FactoryStatus.bypassing("Its class is " + type.getName()
                 + ", but Lockstep requires a plain LettuceConnectionFactory"
                 + (jedis ? ". Remove spring.data.redis.client-type" : ""));
     }

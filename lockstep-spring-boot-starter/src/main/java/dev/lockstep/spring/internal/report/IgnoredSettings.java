@@ -147,8 +147,8 @@ public final class IgnoredSettings {
         }
         if (!options.isEmpty()) {
             log.warn(
-                    "During a failover, calls wait for up to lockstep.timeout ({}). Lockstep does not apply"
-                            + " these Lettuce options, so calls do not fail sooner: {}. {}",
+                    "During a failover, calls wait for up to lockstep.timeout ({}). Lockstep ignores the Lettuce"
+                            + " options that would make them fail sooner: {}. {}",
                     callTimeout,
                     String.join(", ", options),
                     FAIL_FAST_ADVICE);

@@ -96,7 +96,7 @@ public record LockstepHealth(boolean isUp, Map<String, String> details) {
                 .count();
         return (primary == null ? "no primary" : describe(primary)) + ", " + reachable + " of "
                 + (shard.replicas().size() - hidden) + " replicas reachable"
-                + (hidden == 0 ? "" : ", not counting " + hidden + " in sync at unreachable addresses");
+                + (hidden == 0 ? "" : ", plus " + hidden + " in sync but unreachable from this process");
     }
 
     private static String describe(Node primary) {

@@ -23,6 +23,6 @@ class CacheOpenerTest {
         assertThatRuntimeException().isThrownBy(cache::get);
         assertThat(cache.describeFollowStatus()).endsWith("the database was unavailable");
         assertThatRuntimeException().isThrownBy(cache::get);
-        assertThat(cache.describeFollowStatus()).endsWith("cache calls fail: no publication");
+        assertThat(cache.describeFollowStatus()).endsWith("cache calls fail. Cause: no publication");
     }
 }

@@ -344,7 +344,7 @@ public final class ApplyPlanner {
 
         private OperatorNeededException streamStopped(String reason, String suffix) {
             return new StreamStopsException(
-                    "Sync stopped before offset " + unit.endOffset() + " of the source's replication stream: " + reason
+                    "Sync stopped before offset " + unit.endOffset() + " of the source's replication stream. " + reason
                             + suffix,
                     unit.endOffset(),
                     reason);
@@ -397,7 +397,7 @@ public final class ApplyPlanner {
             return adapter.convertPayload(payload);
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException(
-                    "Sync stopped, because it cannot replay the source's RESTORE of " + description + ": "
+                    "Sync stopped, because it cannot replay the source's RESTORE of " + description + ". Cause: "
                             + e.getMessage(),
                     e);
         }

@@ -249,7 +249,7 @@ public final class LargeValueWriter {
             throws IOException, RetryLaterException, InterruptedException {
         if (!optionalCommands.canRename()) {
             return "the target rejects at least one required command (MULTI, EXEC, UNLINK, RENAME, HDEL,"
-                    + " PEXPIREAT). Grant permission for these commands to avoid RESTORE, which blocks all other clients";
+                    + " PEXPIREAT). Grant the target user these commands, so that other clients are not blocked";
         }
         if (admission != null && !admission.allowsPieces()) {
             return BACKLOG_OBSTACLE;

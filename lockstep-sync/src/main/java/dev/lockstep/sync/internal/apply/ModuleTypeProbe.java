@@ -58,7 +58,7 @@ public final class ModuleTypeProbe {
                 RespCommand.of(ascii("UNLINK"), probeKey); // in import mode Valkey keeps even an expired key
         if (primary.connection().callAll(List.of(restore, unlink)).get(0) instanceof Reply.Failure failure
                 && isUnsupportedTypeError(failure.text())) {
-            throw new OperatorNeededException(unsupportedTypeMessage(type));
+            throw new OperatorNeededException("the value " + describeUnsupportedType(type));
         }
     }
 
@@ -67,11 +67,12 @@ public final class ModuleTypeProbe {
         return error.contains("Bad data format");
     }
 
-    static String unsupportedTypeMessage(String type) {
+    /** Returns the rest of a sentence whose subject is the value, followed by the remedy. */
+    static String describeUnsupportedType(String type) {
         return type.equals("vectorset")
-                ? "The value is a vector set in a format that the target does not support. Skip the key with"
+                ? "is a vector set in a format that the target does not support. Skip the key with"
                         + " --exclude, or use a target that runs the same version as the source."
-                : "The value has the module type '" + type
+                : "has the module type '" + type
                         + "', which the target does not support. Load the same version of that module on the"
                         + " target, or skip the key with --exclude.";
     }

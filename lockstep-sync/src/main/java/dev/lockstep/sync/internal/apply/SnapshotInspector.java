@@ -205,7 +205,7 @@ public final class SnapshotInspector {
                 String type = cursor.value().moduleType();
                 return type == null || !ModuleTypeProbe.isUnsupportedTypeError(error)
                         ? message
-                        : message + ". " + ModuleTypeProbe.unsupportedTypeMessage(type);
+                        : message + ". The value " + ModuleTypeProbe.describeUnsupportedType(type);
             }
         }
         return "snapshot entry at byte " + position + ": " + error;

@@ -63,7 +63,8 @@ public final class AofFolderWriter {
             throw new InterruptedException();
         }
         return new OperatorNeededException(
-                "Cannot write to " + destination + ": " + cause + ". Choose another directory", cause);
+                "Cannot write to " + destination + ": " + BackupArchive.describeFailure(cause) + ". Choose another"
+                        + " directory", cause);
     }
 
     /** Several threads may write different shards. */

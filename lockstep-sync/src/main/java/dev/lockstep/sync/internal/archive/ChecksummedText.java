@@ -102,7 +102,7 @@ final class ChecksummedText {
         boolean isNumeric =
                 !field.isEmpty() && field.length() <= 18 && field.chars().allMatch(c -> c >= '0' && c <= '9');
         if (!isNumeric || Long.parseLong(field) > max) {
-            throw new IllegalArgumentException("a field is not a number from 0 to " + max);
+            throw new IllegalArgumentException("a numeric field is invalid or out of range");
         }
         return Long.parseLong(field);
     }

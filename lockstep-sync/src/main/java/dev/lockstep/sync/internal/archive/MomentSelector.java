@@ -331,7 +331,9 @@ public final class MomentSelector {
                     + (names.isEmpty()
                             ? "It has no named restore points; specify a time"
                             : "Specify a time, or a name such as "
-                                    + String.join(", ", names.subList(Math.max(0, names.size() - 5), names.size()))));
+                                    + String.join(
+                                            " or ",
+                                            names.subList(Math.max(0, names.size() - 5), names.size()))));
         }
         return searchOrSalvage(recordedTime.get(), () -> {
             if (matches.isEmpty()) {
@@ -462,7 +464,7 @@ public final class MomentSelector {
         if (!uncoveredSlots.isEmpty()) {
             warnings.add("No shard in this restore point covers slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
                     + ". If these slots were assigned on the source, then " + file.path()
-                    + " is damaged, and their keys will not be restored");
+                    + " is damaged, and the keys in these slots will not be restored");
         }
         boolean isNamed = !file.name().isEmpty();
         // The second argument says whether the moment is exact. The empty list means that no salvage has left anything
@@ -509,7 +511,7 @@ public final class MomentSelector {
         String nearest = Stream.concat(
                         Stream.ofNullable(usable.floor(time)).map(before -> "the nearest earlier one is " + before),
                         Stream.ofNullable(usable.ceiling(time)).map(after -> "the nearest later one is " + after))
-                .collect(Collectors.joining(", "));
+                .collect(Collectors.joining(", and "));
         return new MomentMissingException(errorPrefix(problem) + "Choose another time: " + nearest
                 + (backup.damage().isEmpty() ? "" : salvageHint()));
     }

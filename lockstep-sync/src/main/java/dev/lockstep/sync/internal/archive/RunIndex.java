@@ -183,7 +183,7 @@ record RunIndex(
         } catch (OperatorNeededException | IllegalArgumentException e) {
             throw new IllegalArgumentException(
                     "its AOF manifest was not written by a backup (" + e.getMessage()
-                            + "); was a server started in this directory?",
+                            + "); a server may have been started in this directory",
                     e);
         }
     }

@@ -185,7 +185,7 @@ public final class BackupSupervisor {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            warn("Cannot write the backup's restore points: " + e.getMessage());
+            warn("Cannot write the backup's restore points: " + BackupArchive.describeFailure(e));
         }
     }
 
@@ -213,7 +213,7 @@ public final class BackupSupervisor {
                         return;
                     }
                     momentLog.recordGap(String.valueOf(e.getMessage()));
-                    warn("The backup cannot record a restore point (will retry), because " + e.getMessage());
+                    warn("The backup cannot record a restore point (will retry), because " + reasonOf(e));
                 }
             }
         } catch (InterruptedException e) {
@@ -231,7 +231,7 @@ public final class BackupSupervisor {
                     moment,
                     null);
         } catch (RetryLaterException | IOException | OperatorNeededException e) {
-            warn("Skipped a restore point scheduled by --moment-every, because " + e.getMessage());
+            warn("Skipped a restore point scheduled by --moment-every, because " + reasonOf(e));
         }
     }
 
@@ -261,8 +261,14 @@ public final class BackupSupervisor {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            warn("Cannot delete, compress or upload a backup file: " + e.getMessage());
+            warn("Cannot delete, compress or upload a backup file: " + BackupArchive.describeFailure(e));
             return false;
         }
+    }
+
+    /** Returns why a restore point was not recorded, as a clause that can follow "because". */
+    private static String reasonOf(Exception failure) {
+        String text = BackupArchive.describeFailure(failure);
+        return failure instanceof IOException ? "the backup directory could not be written (" + text + ")" : text;
     }
 }

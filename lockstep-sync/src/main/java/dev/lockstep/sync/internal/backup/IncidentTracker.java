@@ -388,8 +388,10 @@ final class IncidentTracker {
                 "The exact start of the loss is unknown. The earliest candidate restore point, " + moment.time() + ",";
             case LATEST -> "The latest candidate restore point, " + moment.time() + ",";
         };
-        return ". " + subject + " has "
-                + (moment.keyCount() < 0 ? "the" : RecordedIncident.formatCount(moment.keyCount()))
+        if (moment.keyCount() < 0) {
+            return ". " + subject + " can be restored with --until " + name;
+        }
+        return ". " + subject + " has " + RecordedIncident.formatCount(moment.keyCount())
                 + " keys: restore it with --until " + name;
     }
 
@@ -397,7 +399,8 @@ final class IncidentTracker {
     private static String expiryNote(BackupFolder backup, String name) throws IOException {
         return Retention.pinnedInsteadOf(reopen(backup), name)
                 .map(other ->
-                        ". This restore point expires after the --keep period: only one restore point can be pinned, and '"
+                        ". The restore point '" + name + "' expires after the --keep period: only one restore point"
+                                + " can be pinned, and '"
                                 + other
                                 + "' is already pinned because of a larger data loss. To pin the new one instead, run lockstep"
                                 + " backup --release "

@@ -192,10 +192,7 @@ final class ShardRecorder {
                 } catch (IOException | RetryLaterException | RuntimeException e) {
                     resuming = false; // on a full disk it can resume only after old runs are deleted
                     if (!stopped) {
-                        warn(
-                                e instanceof IOException && !(e instanceof SnapshotAbandonedException)
-                                        ? "cannot be written: " + e.getMessage()
-                                        : "is stalled: " + e.getMessage());
+                        warn(describeProblem(e));
                         long tooFewBytes = Math.min(freeBytesBefore, freeBytes());
                         // Each snapshot costs the source a fork, so a disk that stays full must not ask for many.
                         Thread.sleep((runFolder == null ? snapshotBackoff : RETRY_DELAY).toMillis());
@@ -286,7 +283,7 @@ final class ShardRecorder {
         if (damaged != null && !stopped) { // an interrupt also fails the read
             writer.finish(context.clock.instant());
             runFolder = null;
-            throw new IOException(damaged + " is damaged; taking a new snapshot");
+            throw new DamagedRunException(damaged + " is damaged");
         }
     }
 
@@ -495,5 +492,24 @@ final class ShardRecorder {
 
     void join() throws InterruptedException {
         thread.join();
+    }
+
+    private static String describeProblem(Exception failure) {
+        String text = BackupArchive.describeFailure(failure);
+        if (failure instanceof DamagedRunException) {
+            return "is taking a new snapshot, because " + text;
+        }
+        return failure instanceof IOException && !(failure instanceof SnapshotAbandonedException)
+                ? "cannot be written: " + text
+                : "is stalled: " + text;
+    }
+
+    /** A file of the run fails its checksum, so the run cannot be continued. */
+    private static final class DamagedRunException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        DamagedRunException(String message) {
+            super(message);
+        }
     }
 }
