@@ -203,7 +203,7 @@ class CutOverIT {
                             },
                             text -> {}))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("The write pause on the source may have ended early: ")
+                    .hasMessageContaining("Cannot confirm that writes on the source stayed paused: ")
                     .hasMessageContaining("The cut-over was aborted");
             assertThat(target.primary().command("EXISTS", MetadataKeys.UNNAMED.recordsKey()))
                     .isEqualTo(1L);

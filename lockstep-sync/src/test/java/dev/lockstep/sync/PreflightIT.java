@@ -60,7 +60,8 @@ class PreflightIT {
                                     + " set cluster-databases on the target (Valkey 9), or copy to a non-cluster target");
             assertThat(preflight.isClear()).isFalse();
             assertThat(texts(preflight, Preflight.Weight.WARNING))
-                    .anyMatch(text -> text.startsWith("The target has 1 key: keys that do not exist in the source"));
+                    .anyMatch(text -> text.startsWith(
+                            "The target has 1 key. Sync will remove any keys that do not exist in the source"));
             assertThat(settings.databases(Set.of(0)).preflight().isClear()).isTrue();
 
             target.primaries().get(1).command("CONFIG", "SET", "maxmemory", "100mb");
@@ -215,7 +216,7 @@ class PreflightIT {
             assertThat(texts(settings.include("a*").preflight(), Preflight.Weight.FAILS))
                     .singleElement()
                     .asString()
-                    .contains("The target contains a copy of everything, but a copy of databases=all include=a*");
+                    .contains("The target was copied with the selection 'everything', but 'databases=all include=a*");
         }
     }
 }

@@ -175,9 +175,9 @@ class SelectionIT {
             }
             assertThatThrownBy(() -> some.include("in:*", "x*").start())
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("The target contains a copy of databases=all include=in:*, but a copy of"
-                            + " databases=all include=in:*,x* was requested");
-            assertThatThrownBy(() -> settings(source, target).start()).hasMessageContaining("but a copy of everything");
+                    .hasMessageContaining("The target was copied with the selection 'databases=all include=in:*', but"
+                            + " 'databases=all include=in:*,x*' was requested");
+            assertThatThrownBy(() -> settings(source, target).start()).hasMessageContaining("but 'everything' was");
             try (Sync sync = some.start()) {
                 assertThat(sync.awaitInStep(BOUND)).isTrue();
             }

@@ -274,7 +274,8 @@ class SyncCommandIT {
             assertThat(clear.code()).as(clear.err()).isZero();
             assertThat(clear.out())
                     .startsWith("ok       The source has 1 primary running redis ")
-                    .contains("\nwarning  The target has 1 key: keys that do not exist in the source will be removed.")
+                    .contains("\nwarning  The target has 1 key. Sync will remove any keys that do not exist in"
+                            + " the source.")
                     .endsWith("No blocking problems found. Nothing was changed.\n");
             Run full = Run.of(with(words, "--existing", "fail", "--json"));
             assertThat(full.code()).isEqualTo(1);

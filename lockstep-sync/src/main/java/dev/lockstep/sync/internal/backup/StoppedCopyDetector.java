@@ -137,14 +137,14 @@ final class StoppedCopyDetector implements AutoCloseable {
     }
 
     private static String describe(CopyLiveness.Writer writer) {
-        String command = "sync"
-                + (writer.metadataKeys().isNamed()
+        String options = (writer.metadataKeys().isNamed()
                         ? " --copy-name " + writer.metadataKeys().name()
                         : "")
                 + (writer.member().isOnly() ? "" : " --member " + writer.member());
-        return "the server being backed up is a Lockstep sync target, and its " + command
-                + " has stopped. Start it again. If it was stopped permanently, delete the keys with"
-                + " the prefix " + writer.metadataKeys().prefix() + " on that server";
+        return "the server being backed up is a Lockstep sync target, and its sync has stopped. Start it again"
+                + (options.isEmpty() ? "" : " with" + options)
+                + ". If that sync has ended for good, delete the keys with the prefix '"
+                + writer.metadataKeys().prefix() + "' from the server";
     }
 
     /** Whether a lease was missing at the last poll, however briefly. */

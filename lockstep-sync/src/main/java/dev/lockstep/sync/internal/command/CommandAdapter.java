@@ -224,7 +224,9 @@ public final class CommandAdapter {
         /** Returns {@code Unknown}, which makes the caller read the whole key again from the source. */
         private CommandEffect recopyKey() {
             return new CommandEffect.Unknown(
-                    args, command.commandName() + " cannot be rewritten in a form that the" + " target supports");
+                    args,
+                    command.commandName() + " cannot be rewritten in a form that the target supports. Use --exclude"
+                            + " to skip the key that it writes");
         }
 
         private CommandEffect standardEffect(RespCommand adapted) {

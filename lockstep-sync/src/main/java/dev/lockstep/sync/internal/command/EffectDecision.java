@@ -44,8 +44,24 @@ public final class EffectDecision {
     static CommandEffect malformed(RespCommand args, RuntimeException e) {
         return new CommandEffect.Refused(
                 requireKnown(args).commandName() + " has unexpected arguments (argc=" + args.argCount() + "): "
-                        + (e instanceof NumberFormatException ? "an argument is not a number" : e.getMessage())
+                        + describeArgumentError(e)
                         + ". The source may be newer than this version of Lockstep supports");
+    }
+
+    private static String describeArgumentError(RuntimeException e) {
+        if (e instanceof NumberFormatException) {
+            return "an argument is not a number";
+        }
+        if (e instanceof ArithmeticException) {
+            return "a number is out of range";
+        }
+        if (e instanceof ArrayIndexOutOfBoundsException) {
+            return "an argument is missing";
+        }
+        String text = e.getMessage();
+        return text == null || text.isEmpty()
+                ? "an argument is invalid"
+                : Character.toLowerCase(text.charAt(0)) + text.substring(1);
     }
 
     private static CommandEffect of(
@@ -59,7 +75,10 @@ public final class EffectDecision {
         if (replacement != null) {
             return new CommandEffect.Refused(command.commandName() + " was replicated verbatim; expected " + replacement
                     + ". Replaying the command on the target could give a different result, so a new full copy is"
-                    + " required. If the command runs a script, first set lua-replicate-commands to yes on the source");
+                    + " required"
+                    + (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA
+                            ? ". Before you start it, set lua-replicate-commands to yes on the source"
+                            : ""));
         }
         return switch (command) {
             case PING, REPLCONF, OPINFO, SCRIPT_LOAD, SCRIPT_FLUSH, CLUSTER_SETSLOT -> new CommandEffect.NoOp();
@@ -131,7 +150,7 @@ public final class EffectDecision {
         if (destinationDatabase >= target.databaseCount()) {
             return new CommandEffect.Refused(command.commandName() + " writes to database " + destinationDatabase
                     + ", but the target has only " + Plural.of(target.databaseCount(), "database")
-                    + ". Start a new full copy to a target that has this database");
+                    + ". Start over with a target that has this database");
         }
         return new CommandEffect.SingleSlot(new SlotCommand(command, canonical, slot));
     }
@@ -162,7 +181,7 @@ public final class EffectDecision {
     private static ReplicatedCommand requireKnown(RespCommand canonical) {
         ReplicatedCommand command = ReplicatedCommand.of(canonical);
         if (command == null) {
-            throw new IllegalArgumentException("sync cannot convert them to a command that it supports");
+            throw new IllegalArgumentException("the arguments cannot be converted to a supported command");
         }
         return command;
     }
@@ -216,7 +235,8 @@ public final class EffectDecision {
                 command.movesSeveralElements()
                         ? new CommandEffect.Unknown(
                                 canonical,
-                                command.commandName() + " uses keys that hash to different slots on the" + " target")
+                                command.commandName() + " uses keys that hash to different slots on the target. Use a"
+                                        + " target that is not sharded")
                         : new CommandEffect.Transfer(
                                 canonical,
                                 target.slot(canonical, keyIndexes[0]),

@@ -67,7 +67,7 @@ final class ElementCommandNormalizer {
     private static int listEnd(RespCommand args, int listStart, int argsPerElement) {
         long count = args.number(listStart + 1);
         if (count < 0 || count > (args.argCount() - listStart - 2) / argsPerElement) {
-            throw new IndexOutOfBoundsException("it has fewer elements than its declared count");
+            throw new IndexOutOfBoundsException("there are fewer elements than the command declares");
         }
         return listStart + 2 + (int) count * argsPerElement;
     }

@@ -30,7 +30,7 @@ public record TargetCapabilities(boolean sharded, int databaseCount, Set<Replica
         return sharded && databaseCount == 1
                 ? "the target cluster has only database 0; copy to a non-cluster target, or set cluster-databases"
                         + " (Valkey 9)"
-                : "the target has only " + Plural.of(databaseCount, "database") + ". Increase "
-                        + (sharded ? "cluster-databases" : "databases") + " in its configuration";
+                : "the target has only " + Plural.of(databaseCount, "database") + ". Increase the '"
+                        + (sharded ? "cluster-databases" : "databases") + "' setting in its configuration";
     }
 }

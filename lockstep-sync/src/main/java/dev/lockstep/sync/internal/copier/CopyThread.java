@@ -77,10 +77,11 @@ public abstract class CopyThread {
         } catch (RuntimeException e) {
             onExit(e);
         } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
-            String advice = e instanceof OutOfMemoryError
-                    ? ". Restart with a larger heap, such as JDK_JAVA_OPTIONS=-Xmx1g; sync resumes where it stopped"
-                    : "";
-            onExit(new OperatorNeededException(subject + " can no longer be copied: " + e + advice, e));
+            String reason = e instanceof OutOfMemoryError
+                    ? "the JVM ran out of memory (" + e.getMessage() + "). Restart with a larger heap, such as"
+                            + " JDK_JAVA_OPTIONS=-Xmx1g; sync resumes where it stopped"
+                    : "an internal error occurred (" + e + ")";
+            onExit(new OperatorNeededException(subject + " can no longer be copied, because " + reason, e));
             throw e;
         } finally {
             LOG.debug("{} has ended, {}", this, stopped ? "on request" : "after a failure");

@@ -36,7 +36,7 @@ final class AddressMoveGuard {
         } catch (RetryLaterException e) {
             throw new SyncException(
                     "Cannot check which server the " + label + " address points to: " + e.getMessage()
-                            + ". The source accepts writes again; start the cut-over again",
+                            + ". The cut-over was aborted, and the source accepts writes. Try again",
                     e);
         }
     }

@@ -147,8 +147,9 @@ final class CutOverDecision {
             return step == Step.APPLY_THE_REST ? Step.COMPARE : Step.END_COPY;
         }
         if (pauses && waited.compareTo(CATCH_UP_TIMEOUT) > 0) {
-            throw new SyncException(backlog + " " + CATCH_UP_TIMEOUT.toSeconds()
-                    + " s after writes were paused. The cut-over was aborted. The source accepts writes again; retry"
+            throw new SyncException("Sync did not catch up within " + CATCH_UP_TIMEOUT.toSeconds()
+                    + " s after writes were paused. " + backlog
+                    + ". The cut-over was aborted. The source accepts writes again; retry"
                     + " when the replication lag is lower");
         }
         return step;

@@ -18,7 +18,7 @@ final class CutOverProgress {
                         .thenComparing(SyncProgress.Lane::phase)
                         .thenComparing(SyncProgress.Lane::lagMillis, Comparator.reverseOrder()))
                 .map(shard -> "shard " + shard.shard() + " " + describeState(shard)
-                        + (shard.problem().isEmpty() ? "" : ": " + shard.problem()))
+                        + (shard.problem().isEmpty() ? "" : ". Current problem: " + shard.problem()))
                 .orElse("sync is connecting");
     }
 

@@ -280,7 +280,8 @@ final class CutOverRequestReceiver implements AutoCloseable {
             }
             updateStatus(current -> current.withResult(result));
         } catch (InterruptedException | RuntimeException e) {
-            failure = describeFailure(e) + ". " + describeCopyState();
+            String description = describeFailure(e);
+            failure = description + ". " + describeCopyState(description);
         } finally {
             if (!status.isFinal()) {
                 String reason = failure;
@@ -304,12 +305,13 @@ final class CutOverRequestReceiver implements AutoCloseable {
         return String.valueOf(failure.getMessage());
     }
 
-    private String describeCopyState() {
+    private String describeCopyState(String cutOverFailure) {
         try {
             handler.throwIfFailed();
             return isClosing ? "Start sync again to resume" : processLabel() + " keeps running";
         } catch (SyncException e) {
-            return processLabel() + " has ended. " + e.getMessage();
+            String reason = String.valueOf(e.getMessage());
+            return processLabel() + " has ended" + (cutOverFailure.contains(reason) ? "" : ". " + reason);
         }
     }
 

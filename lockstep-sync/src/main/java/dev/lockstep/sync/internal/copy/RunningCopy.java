@@ -332,7 +332,7 @@ public final class RunningCopy implements AutoCloseable {
                 // If the copier was already stopped, it is restarted only for a remote request. Otherwise the copy
                 // ends.
                 if (progressAtStop != null && !(handOver.isRemotelyRequested() && resumeCopier())) {
-                    endReason = "The cut-over failed after it had stopped sync. " + handOver.recoveryAdvice();
+                    endReason = "Copying had already stopped when the cut-over failed. " + handOver.recoveryAdvice();
                 }
                 isCuttingOver.set(false);
             }

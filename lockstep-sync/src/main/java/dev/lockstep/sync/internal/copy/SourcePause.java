@@ -216,7 +216,7 @@ final class SourcePause implements AutoCloseable {
     private static OperatorNeededException pauseFailed(RetryLaterException cause) {
         return new OperatorNeededException(
                 "Cannot pause writes on the source: " + cause.getMessage()
-                        + ". The source accepts writes again. Retry the cut-over",
+                        + ". The cut-over was aborted, and the source accepts writes. Try again",
                 cause);
     }
 
@@ -357,7 +357,7 @@ final class SourcePause implements AutoCloseable {
     }
 
     private static OperatorNeededException pauseBroken(String reason) {
-        return new OperatorNeededException("The write pause on the source may have ended early: " + reason
+        return new OperatorNeededException("Cannot confirm that writes on the source stayed paused: " + reason
                 + ". The cut-over was aborted; try again");
     }
 

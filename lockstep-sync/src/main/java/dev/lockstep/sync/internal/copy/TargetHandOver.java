@@ -138,7 +138,10 @@ final class TargetHandOver implements AutoCloseable {
                 checkRecords(shardNumbers, primaries);
             });
         } catch (RetryLaterException e) {
-            throw new SyncException("Cannot check the target: " + e.getMessage() + ". Retry the cut-over", e);
+            throw new SyncException(
+                    "Cannot confirm that the target still has all copied data: " + e.getMessage()
+                            + ". Retry the cut-over",
+                    e);
         }
     }
 
@@ -304,8 +307,8 @@ final class TargetHandOver implements AutoCloseable {
 
     private void warnOfLeftoverKeys(String cause) {
         LOG.warn(
-                "Cannot delete the sync metadata keys {}* from the target: {}. They are no longer used; delete them"
-                        + " manually",
+                "Cannot delete the sync metadata keys {}* from the target: {}. These keys are no longer used;"
+                        + " delete them manually",
                 context.metadataKeys().prefix(),
                 cause);
     }

@@ -32,7 +32,8 @@ final class NodesJson {
                     nodesFile, PRIMARY_ENTRY.matcher(text).results().toList(), servers);
         } catch (IOException e) {
             return List.of(
-                    DataFile.unreadable(nodesFile, e).getMessage() + ". Cannot check whether all shards are present");
+                    "Cannot check whether all shards are present, because "
+                            + DataFile.unreadable(nodesFile, e).getMessage());
         }
     }
 

@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.StreamStopsException;
+import dev.lockstep.sync.internal.rdb.RdbDamageException;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -61,7 +62,7 @@ public final class VerifiedServerData implements AutoCloseable {
                 new FileVerifier(file, part, progress).run();
                 file.freeCursors();
             } catch (NoSuchFileException e) {
-                recordDamage(part, 0, "the file is missing, but is listed in " + server.name());
+                recordDamage(part, Damage.WHOLE_FILE, "is missing, but is listed in " + server.name());
             } catch (IOException e) {
                 throw DataFile.readFailure(part.path(), e);
             }
@@ -159,7 +160,7 @@ public final class VerifiedServerData implements AutoCloseable {
                     verifyChecksum();
                 }
             } catch (ZipException e) {
-                recordDamage(part, intactEnd, "gzip error: " + e.getMessage());
+                recordDamage(part, intactEnd, "its gzip data is damaged (" + e.getMessage() + ")");
             }
             files.add(new VerifiedFile(file, snapshotEnd, isSnapshotComplete, intactEnd));
         }
@@ -178,7 +179,11 @@ public final class VerifiedServerData implements AutoCloseable {
                 }
                 isSnapshotComplete = true;
             } catch (OperatorNeededException e) {
-                recordDamage(part, intactEnd, e.reason());
+                if (e.getCause() instanceof RdbDamageException cause && cause.isChecksumMismatch()) {
+                    recordDamage(part, Damage.WHOLE_FILE, "is corrupt: " + e.reason());
+                } else {
+                    recordDamage(part, intactEnd, e.reason());
+                }
             }
             // A backup's files have checksums, and its moments leave such slots out.
             if (server.slots() == null
@@ -209,7 +214,7 @@ public final class VerifiedServerData implements AutoCloseable {
                 return false;
             }
             warnings.add(part.path() + " has trailing data after the RDB, which ends at byte " + intactEnd
-                    + ". That data is ignored, as it is by Redis");
+                    + ". Like Redis, Lockstep ignores the trailing data");
             return true;
         }
 
@@ -255,9 +260,9 @@ public final class VerifiedServerData implements AutoCloseable {
             if (!actual.equalsIgnoreCase(part.sha256())) {
                 recordDamage(
                         part,
-                        intactEnd,
-                        "its SHA-256 is " + actual + ", but the manifest lists " + part.sha256()
-                                + ", so any part of the file may be corrupt");
+                        Damage.WHOLE_FILE,
+                        "is corrupt: its SHA-256 is " + actual + ", but the manifest lists " + part.sha256()
+                                + ". The damage may be anywhere in the file");
             }
         }
 

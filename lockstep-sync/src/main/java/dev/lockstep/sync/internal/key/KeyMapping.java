@@ -75,8 +75,8 @@ public final class KeyMapping {
     public KeyMapping withPrefix(String from, String to) {
         Prefix added = new Prefix(unescape(from), unescape(to));
         if (MetadataKeys.isMetadataKey(ByteBuffer.wrap(added.to()))) {
-            throw new IllegalArgumentException("The prefix " + MetadataKeys.PREFIX
-                    + " is reserved for Lockstep's metadata keys; choose another prefix");
+            throw new IllegalArgumentException("The prefix '" + MetadataKeys.PREFIX
+                    + "' is reserved for Lockstep's metadata keys; choose another prefix");
         }
         for (Prefix other : prefixes) {
             if (other.toString().equals(added.toString())) {

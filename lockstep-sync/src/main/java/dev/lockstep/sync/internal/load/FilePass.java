@@ -133,9 +133,9 @@ final class FilePass {
                     throw new OperatorNeededException(e.reason()
                             + (context.selection().isAll()
                                     ? ""
-                                    : ". If the command uses a key that your filters skip, load all keys"
-                                            + " into a spare server without --include, --exclude or"
-                                            + " --databases. Then sync the keys you need from that server"));
+                                    : ". If your key or database filters are the cause, load the files"
+                                            + " unfiltered into a spare server, and sync the keys you need"
+                                            + " from there"));
                 }
                 progress.advance(unit.endOffset() - reportedPosition[0]);
                 reportedPosition[0] = unit.endOffset();
@@ -273,9 +273,9 @@ final class FilePass {
         public boolean acceptKey(int database, ByteBuffer name) {
             DatabaseKey key = new DatabaseKey(database, name);
             if (target.selection().databaseAtTarget(database) >= context.databaseCount() && !key.isMetadataKey()) {
-                throw new OperatorNeededException("Cannot load the " + key + ": the target has only "
+                throw new OperatorNeededException("There is no database for the " + key + ": the target has only "
                         + (context.databaseCount() == 1 ? "database 0" : context.databaseCount() + " databases")
-                        + ". Select or map databases with --databases and --map-database");
+                        + ". Map the key's database to another with --map-database, or leave it out of --databases");
             }
             ReplayFilter filter = target.filter();
             return filter == null || filter.replays(key);

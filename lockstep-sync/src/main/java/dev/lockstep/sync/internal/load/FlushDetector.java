@@ -60,8 +60,8 @@ final class FlushDetector {
             if (entry.getValue().flushAllCalls > before.flushAllCalls
                     || (ranFlushDb && hasLostDatabaseZero(primaries, entry.getKey()))) {
                 throw new OperatorNeededException(
-                        entry.getKey() + " was flushed during the load. Stop the client that flushed it, and load the"
-                                + " files again");
+                        "Target server " + entry.getKey()
+                                + " was flushed during the load. Stop the client that flushed it");
             }
             if (ranFlushDb) {
                 context.warnings()

@@ -134,7 +134,7 @@ public final class LoadRun {
             }
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException | TargetFullException e) {
             throw new SyncException(
-                    String.valueOf(e.getMessage()).replaceFirst("\\.$", "") + ".\n"
+                    withoutFullStop(e) + ".\n"
                             + (targetChanged ? partialAdvice() : "The target is unchanged"),
                     e);
         } catch (InterruptedException e) {
@@ -160,7 +160,7 @@ public final class LoadRun {
                 }
                 if (!mayClean) {
                     throw new OperatorNeededException(
-                            e.getMessage() + " Raise the target's maxmemory, or delete keys"
+                            withoutFullStop(e) + ". Raise the target's maxmemory, or delete keys"
                                     + (writesData && options.existing == Existing.KEEP
                                             ? ""
                                             : ". If an earlier load with --existing keep was killed, run that command"
@@ -191,6 +191,10 @@ public final class LoadRun {
 
     private String partialAdvice() {
         return options.existing == Existing.KEEP ? PARTIAL_KEEP_ADVICE : PARTIAL_LOAD_ADVICE;
+    }
+
+    private static String withoutFullStop(Exception failure) {
+        return String.valueOf(failure.getMessage()).replaceFirst("\\.$", "");
     }
 
     /** Removes the WAIT markers and temporary keys after a failed load. Only warns if that fails too. */
@@ -288,7 +292,7 @@ public final class LoadRun {
                 return loader.files().toResult(expired, releaseAndCountKeys(primaries, leaseKeeper));
             } catch (RetryLaterException e) {
                 if (e.code() == ErrorCode.OOM) {
-                    throw new OperatorNeededException(e.getMessage() + " Raise the target's maxmemory", e);
+                    throw new OperatorNeededException(withoutFullStop(e) + ". Raise the target's maxmemory", e);
                 }
                 if (attempt == MAX_ATTEMPTS) {
                     throw e;

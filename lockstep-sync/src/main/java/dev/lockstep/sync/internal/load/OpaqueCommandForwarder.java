@@ -131,7 +131,8 @@ final class OpaqueCommandForwarder {
 
     private static OperatorNeededException stagingUnsupported(RespCommand args) {
         return new OperatorNeededException(args.name()
-                + " cannot be replayed, because keys have temporary names during this load. Load the files into a"
+                + " needs the real key names, but this load first writes keys under temporary names (as"
+                + " --existing keep does). Load the files into a"
                 + " spare server, and then load that server's RDB snapshot into the target");
     }
 
@@ -163,7 +164,7 @@ final class OpaqueCommandForwarder {
                 || context.selection().mapping().renamesKeys()
                 || (keys.isEmpty() && !selection.isAll())) {
             throw new OperatorNeededException(args.name()
-                    + " may write keys that are excluded or renamed. Load only this file, unfiltered, into"
+                    + " may write keys that are excluded or renamed. Load only this AOF, unfiltered, into"
                     + " a standalone server, and then sync from that server");
         }
         if (selection.databaseAtTarget(database) >= context.databaseCount()) {
@@ -173,8 +174,8 @@ final class OpaqueCommandForwarder {
         }
         Set<Integer> slots = keys.stream().map(KeySlot::of).collect(Collectors.toSet());
         if (primaries.isSharded() && slots.size() != 1) {
-            throw new OperatorNeededException("The keys of " + args.name()
-                    + " do not hash to a single slot, as a cluster requires. Load this file into a"
+            throw new OperatorNeededException("the keys of " + args.name()
+                    + " do not hash to a single slot, as a cluster requires. Load this AOF into a"
                     + " standalone server, and then sync from that server");
         }
         return primaries.isSharded() ? slots.iterator().next() : 0;
@@ -201,7 +202,7 @@ final class OpaqueCommandForwarder {
         byte[] body = scriptsBySha.get(evalsha.text(1).toLowerCase(Locale.ROOT));
         if (body == null) {
             throw new OperatorNeededException(
-                    "EVALSHA calls a script that no earlier command defines. Start a Redis server from this file,"
+                    "EVALSHA calls a script that no earlier command defines. Start a Redis server from this AOF,"
                             + " and load that server's RDB snapshot instead");
         }
         return evalsha.withArg(0, ascii("EVAL")).withArg(1, body);

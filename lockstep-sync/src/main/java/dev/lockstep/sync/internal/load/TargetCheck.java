@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.memory.MemoryEstimator;
 import dev.lockstep.sync.internal.rdb.ConvertedValue;
@@ -91,7 +92,8 @@ final class TargetCheck implements DryRunSink {
         if (command != ReplicatedCommand.HPEXPIREAT && command != ReplicatedCommand.HSETEX) {
             hasExpiryTimes |= expiryMillis.isPresent();
         } else if (!ProvisionalTimes.acceptsFieldExpiry(context.targetFormat(), expiryMillis.orElse(0))) {
-            throw new OperatorNeededException("a hash field expires at Unix time " + expiryMillis.orElse(0)
+            throw new OperatorNeededException(args.name() + " on the key '" + KeyText.abbreviate(args.bytes(1))
+                    + "' sets a hash field to expire at Unix time " + expiryMillis.orElse(0)
                     + " ms, but Redis does not support expiry times after the year 4199. Use a Valkey"
                     + " target, or leave the key out with --exclude");
         }

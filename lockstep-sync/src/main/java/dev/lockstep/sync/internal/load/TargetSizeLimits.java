@@ -114,7 +114,7 @@ final class TargetSizeLimits {
         } else if (limit >= 0 && length > limit) {
             throw new OperatorNeededException(command.name() + " on the key '" + KeyText.abbreviate(command.bytes(1))
                     + "' sends " + length + " bytes, but " + primary.address() + " accepts at most "
-                    + limit + ". Raise its " + setting + ", or leave the key out with --exclude");
+                    + limit + " bytes. Raise its " + setting + ", or leave the key out with --exclude");
         }
     }
 }

@@ -42,13 +42,12 @@ final class UnfinishedLoadMarker {
     void checkForKeep() {
         String problem = "An earlier load has not finished (started "
                 + String.valueOf(earlierMarker).replaceFirst(" of ", ", selection: ")
-                + "). The keys that it wrote may have stale values and placeholder TTLs of thousands of years";
+                + "). Its keys may have stale values and placeholder TTLs of thousands of years";
         String deleteCommand = "DEL '" + key + "' on the target";
         if (earlierLoadSelected(KeySelection.ALL) || earlierLoadSelected(context.selection())) {
             throw new OperatorNeededException(problem
-                    + ", and --existing keep would leave those keys unchanged."
-                    + " Repeat that load with --existing replace; this"
-                    + " discards any application writes to the selected keys. To continue with --existing keep anyway,"
+                    + ", which --existing keep would not fix. Repeat that load with --existing replace, which"
+                    + " discards application writes to the selected keys. To use --existing keep anyway,"
                     + " first run " + deleteCommand);
         }
         if (earlierMarker != null) {

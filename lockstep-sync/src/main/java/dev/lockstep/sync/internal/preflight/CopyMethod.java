@@ -38,7 +38,7 @@ public record CopyMethod(Kind kind, String refusal) {
     private static final String REFUSED_IN_EARLIER_RUN = "as detected in an earlier run of this sync";
 
     private static final String KEYWISE_GUARANTEE =
-            "In this mode, write order and transaction atomicity are not preserved, so the target is"
+            "A key-by-key copy does not preserve write order or transaction atomicity, so the target is"
                     + " consistent only after writes stop";
 
     /**

@@ -112,7 +112,9 @@ public record InspectedDeployment(
     private static String describeRefusal(ServerConnection probe, Reply.Failure failure) {
         return "Cannot check for a replication loop, because the sync metadata on " + probe.node()
                 + " cannot be read: " + failure.text()
-                + (failure.is(ErrorCode.NOPERM) ? ". Grant its user +hgetall and ~" + MetadataKeys.PREFIX + "*" : "");
+                + (failure.is(ErrorCode.NOPERM)
+                        ? ". On that server, grant the user +hgetall and ~" + MetadataKeys.PREFIX + "*"
+                        : "");
     }
 
     /** Reads a key of slot 0, even while that slot migrates. Only a permanent error is returned as a reply. */

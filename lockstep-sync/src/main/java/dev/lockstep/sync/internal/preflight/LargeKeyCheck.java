@@ -50,7 +50,7 @@ final class LargeKeyCheck {
                 .filter(server -> server.number("used_memory") == 0 || server.number("used_memory") > maxBytes)
                 .toList();
         LargeKeyCheck search = new LargeKeyCheck(selection, heapBytes);
-        String subject = "keys larger than " + (maxBytes >> 20) + " MiB, which would stop a key-by-key copy";
+        String subject = "keys that are too large for a key-by-key copy (over " + (maxBytes >> 20) + " MiB)";
         for (ServerFacts server : candidates) {
             try (ServerConnection probe = source.probe(server.address())) {
                 search.scan(probe, server, Math.max(1, MAX_PAGES / candidates.size()));

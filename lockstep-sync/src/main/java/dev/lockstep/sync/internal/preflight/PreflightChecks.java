@@ -142,11 +142,11 @@ final class PreflightChecks {
                         .distinct()
                         .sorted()
                         .collect(Collectors.joining(" and "))
-                + ", " + Plural.of(countKeys(servers, copied), "key") + ", "
+                + ", with " + Plural.of(countKeys(servers, copied), "key") + " and "
                 + mib(servers.stream()
                         .mapToLong(server -> server.number("used_memory"))
                         .sum())
-                + " of memory used";
+                + " of memory in use";
     }
 
     private void checkPermissions(boolean keywise) {
@@ -179,7 +179,7 @@ final class PreflightChecks {
             return;
         }
         String message = "On target server " + server.address() + ", sync is not allowed to run "
-                + String.join(", ", refusedKillCommands);
+                + String.join(" or ", refusedKillCommands);
         if (isRefused.test("watch")) {
             warn(
                     message + " or watch, so a write may be applied twice after a reconnect",
@@ -420,9 +420,8 @@ final class PreflightChecks {
             switch (existing) {
                 case REPLACE ->
                     warn(
-                            "The target has " + Plural.of(targetKeys, "key") + ": "
-                                    + (isPartialCopy ? "selected " : "")
-                                    + "keys that do not exist in the source will be removed",
+                            "The target has " + Plural.of(targetKeys, "key") + ". Sync will remove any "
+                                    + (isPartialCopy ? "selected " : "") + "keys that do not exist in the source",
                             "If you need these keys, choose another target");
                 case FAIL -> {
                     String message = "The target has " + Plural.of(targetKeys, "key")
@@ -448,7 +447,7 @@ final class PreflightChecks {
                                             ? "the selected keys will be removed"
                                             : selection.isAll()
                                                     ? "will be emptied"
-                                                    : "will be emptied, including keys that are not selected")
+                                                    : "will be emptied; even unselected keys will be removed")
                                     + " (--existing wipe)",
                             "");
                 case KEEP -> throw new IllegalStateException("--existing keep is not supported for a copy");
@@ -469,7 +468,7 @@ final class PreflightChecks {
             if ("err".equals(server.text("rdb_last_bgsave_status"))
                     && "yes".equals(server.config().get("stop-writes-on-bgsave-error"))) {
                 fail(
-                        server.address()
+                        "Target server " + server.address()
                                 + " rejects writes because it failed to save a snapshot (stop-writes-on-bgsave-error)",
                         "Check the server's log");
             }

@@ -29,10 +29,10 @@ public final class SelectionCheck {
         }
         return new Finding(
                 Weight.FAILS,
-                "Cannot resume with a different key selection. The target contains a copy of "
+                "Cannot resume with a different key selection. The target was copied with the selection '"
                         + (recorded == null ? KeySelection.ALL : recorded)
-                        + ", but a copy of " + requested
-                        + " was requested. When resuming, the only change allowed is adding --exclude patterns",
+                        + "', but '" + requested
+                        + "' was requested. When resuming, the only change allowed is adding --exclude patterns",
                 "Restart with the same databases and patterns. To start a new full copy instead, delete sync's"
                         + " progress keys (prefix '" + requested.metadataKeys().prefix() + "') from the target");
     }

@@ -63,9 +63,9 @@ final class PromotionChecks {
     static List<String> refuseUnappliedSpool(CopyProcesses processes) {
         return processes.backlog().bytes() == 0
                 ? List.of()
-                : List.of("Sync is making no progress applying the writes buffered in its spool directory ("
+                : List.of("Sync is making no progress applying the writes buffered in its spool directory: "
                         + processes.describeBacklog()
-                        + "). Fix the cause and run this command again, or add --accept-incomplete to promote the"
+                        + ". Fix the cause and run this command again, or add --accept-incomplete to promote the"
                         + " target without the buffered writes, which are then lost");
     }
 

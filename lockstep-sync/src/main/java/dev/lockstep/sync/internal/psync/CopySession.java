@@ -16,6 +16,8 @@ import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.sync.internal.spool.Generation;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.NoSuchFileException;
 import java.util.BitSet;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -103,10 +105,21 @@ record CopySession(
 
     static OperatorNeededException unusableSpool(int shardNumber, IOException cause) {
         return new OperatorNeededException(
-                "Cannot use the spool directory of source shard " + shardNumber + ": " + cause.getMessage()
+                "Cannot use the spool directory of source shard " + shardNumber + ": " + describe(cause)
                         + ". Fix the problem or delete the directory, and restart; missing data is fetched from"
                         + " the source again",
                 cause);
+    }
+
+    /** The message of these exceptions is usually only a path. */
+    private static String describe(IOException failure) {
+        if (failure instanceof NoSuchFileException missing) {
+            return missing.getFile() + " does not exist";
+        }
+        if (failure instanceof AccessDeniedException denied) {
+            return "permission denied for " + denied.getFile();
+        }
+        return String.valueOf(failure.getMessage());
     }
 
     /** The set, stored in the target, of the keys that may differ and must be copied again. */
@@ -122,7 +135,9 @@ record CopySession(
         context.lease().throwIfLost();
         String text = String.valueOf(cause.getMessage());
         source.abandon(generation, text);
-        return cause.getCause() instanceof RdbDamageException ? new DivergenceException(text) : cause;
+        return cause.getCause() instanceof RdbDamageException
+                ? new DivergenceException(text.replaceFirst("\\.$", "")) // other messages continue after it
+                : cause;
     }
 
     /**

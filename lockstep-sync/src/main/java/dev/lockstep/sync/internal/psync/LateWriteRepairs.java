@@ -61,9 +61,9 @@ final class LateWriteRepairs {
 
     static void warnOfSkippedPrecaution(CopyContext context, String reason) {
         context.warnings()
-                .accept("The target may differ from the source: some keys may have expired there before a replicated"
-                        + " command such as LMOVE or HINCRBY used them. Sync could not repair all of them, because "
-                        + reason + ". To check for differences, run lockstep verify");
+                .accept("The target may differ from the source: some keys may have expired on the target before a"
+                        + " replicated command such as LMOVE or HINCRBY used them. Sync could not repair all of"
+                        + " them, because " + reason + ". To check for differences, run lockstep verify");
     }
 
     private boolean canRead(DatabaseKey key) throws InterruptedException {

@@ -309,7 +309,8 @@ final class ShardCopy extends CopyThread {
         if (!suspectKeys.hasUpstreamValue() && ++consecutiveDivergences > MAX_DIVERGENCES) {
             throw new OperatorNeededException(
                     "Source shard " + shardNumber + " has diverged from the target again after " + MAX_DIVERGENCES
-                            + " full copies: " + reason + ". Check whether another client writes to the target");
+                            + " full copies: " + reason
+                            + ". If the cause is unclear, check whether another client writes to the target");
         }
         LOG.warn("Starting a new full copy of source shard {}: {}", shardNumber, reason);
     }

@@ -47,8 +47,8 @@ final class SourceReader implements AutoCloseable {
         final transient DatabaseKey key;
 
         ValueTooLargeException(DatabaseKey key, long bytes) {
-            super("the " + key + " is " + bytes + " bytes, which exceeds the limit of " + MAX_VALUE_BYTES
-                    + " bytes for re-reading a key from the source");
+            super("the " + key + " must be copied again, but is too large to re-read from the source (" + bytes
+                    + " bytes; the limit is " + MAX_VALUE_BYTES + ")");
             this.key = key;
         }
     }
@@ -139,7 +139,8 @@ final class SourceReader implements AutoCloseable {
             done = true;
             return values;
         } catch (OperatorNeededException e) {
-            throw new DivergenceException("the source does not allow reading individual keys: " + e.getMessage());
+            throw new DivergenceException(
+                    "the source does not allow reading individual keys. Cause: " + e.getMessage());
         } finally {
             if (!done) {
                 close();

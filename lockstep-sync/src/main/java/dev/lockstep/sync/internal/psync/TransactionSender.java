@@ -212,7 +212,7 @@ final class TransactionSender {
         private void onComplete(TransactionOutcome outcome) {
             current++;
             if (outcome.execError() != null) {
-                onDiverged.accept(outcome.execError());
+                onDiverged.accept(describeExecError(primary, outcome.execError()));
             }
             if (!hasFailed) {
                 outcomes.add(outcome);
@@ -243,8 +243,7 @@ final class TransactionSender {
                             + ". Sync has stopped without skipping any write. Fix the cause, and restart sync");
         }
         if (outcome.execError() != null) {
-            throw new DivergenceException(
-                    "a transaction failed on target server " + primary.address() + " (" + outcome.execError() + ")");
+            throw new DivergenceException(describeExecError(primary, outcome.execError()));
         }
         suspectKeys.addReported();
         lateWrites.onCommitted(outcome.sent().checked(), outcome.sent().replies());
@@ -253,5 +252,9 @@ final class TransactionSender {
             transaction.commands().forEach(command -> suspectKeys.propagate(command.database(), command.args()));
         }
         queue.onCommitted(transaction);
+    }
+
+    private static String describeExecError(TargetNode primary, String error) {
+        return "a transaction failed on target server " + primary.address() + " (" + error + ")";
     }
 }

@@ -37,9 +37,9 @@ public final class DumpPayload {
                 .getLong();
         long computedChecksum = Crc64.update(0, payload, 0, payload.length - Long.BYTES);
         if (storedChecksum != 0 && storedChecksum != computedChecksum) {
-            throw new OperatorNeededException("Checksum mismatch in a DUMP payload of " + payload.length
+            throw new OperatorNeededException("checksum mismatch in a DUMP payload of " + payload.length
                     + " bytes (stored " + Long.toHexString(storedChecksum) + ", computed "
-                    + Long.toHexString(computedChecksum) + "): the payload was corrupted in transit");
+                    + Long.toHexString(computedChecksum) + "). The payload was corrupted in transit");
         }
         if (storedChecksum != 0 && target.supports(sourceFormat)) {
             return payload;
@@ -112,7 +112,7 @@ public final class DumpPayload {
         }
         RdbType type = RdbType.of(code, sourceFormat);
         if (type == null) {
-            throw new OperatorNeededException("Unknown value type " + code + " in a DUMP payload of RDB version "
+            throw new OperatorNeededException("unknown value type " + code + " in a DUMP payload of RDB version "
                     + sourceFormat.version() + " (" + sourceFormat.releases()
                     + "). Leave the key out with --exclude, or use a version of Lockstep that supports this"
                     + " server");
@@ -131,7 +131,7 @@ public final class DumpPayload {
             return action.read();
         } catch (IOException | RetryLaterException | RdbDamageException e) {
             throw new OperatorNeededException(
-                    "A DUMP payload of " + payload.length + " bytes is corrupt: " + e.getMessage(), e);
+                    "its " + payload.length + "-byte DUMP payload is corrupt (" + e.getMessage() + ")", e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new OperatorNeededException("Interrupted while converting a DUMP payload", e);

@@ -41,7 +41,7 @@ public final class LibraryPayload {
             List<byte[]> codes = new ArrayList<>();
             while (window.position() < end) {
                 if (window.readUnsignedByte() != RdbType.FUNCTION.code) {
-                    throw new RdbDamageException("the payload contains data other than function libraries");
+                    throw new RdbDamageException("it contains data other than function libraries");
                 }
                 codes.add(LazyString.read(window, bytes).bytes());
             }

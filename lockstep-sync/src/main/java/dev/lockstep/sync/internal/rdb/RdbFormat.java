@@ -39,10 +39,12 @@ public record RdbFormat(int version) {
                             + " whole-file snapshot compression on the source.");
         }
         if (!magic.matches("REDIS[0-9]{4}|VALKEY[0-9]{3}")) {
-            String message = "The snapshot begins with '" + KeyText.abbreviate(data, from, MAGIC_BYTES)
+            String detail = " begins with '" + KeyText.abbreviate(data, from, MAGIC_BYTES)
                     + "'; expected REDIS or VALKEY and a version.";
             throw new OperatorNeededException(
-                    message + " The received data is not an RDB snapshot: check the source's address.", message, null);
+                    "The snapshot" + detail + " The received data is not an RDB snapshot: check the source's address.",
+                    "the snapshot" + detail,
+                    null);
         }
         int version = Integer.parseInt(magic.replaceAll("[A-Z]", ""));
         // A later version may hold only known types. If not, the copy stops at the unknown type, and names it.

@@ -204,8 +204,11 @@ public final class RdbSplitter {
                 location += " and before an unreadable key";
             }
         }
-        String detail = "byte " + position + ", " + location + ": found " + explanation;
-        return new OperatorNeededException("Cannot parse the snapshot at " + detail, "at " + detail, null);
+        String place = "at byte " + position + ", " + location;
+        return new OperatorNeededException(
+                "Cannot parse the snapshot " + place + ": found " + explanation,
+                "the entry " + place + ", has " + explanation,
+                null);
     }
 
     private void readKey() throws IOException, InterruptedException {
@@ -272,14 +275,13 @@ public final class RdbSplitter {
         long position = window.position();
         long stored = window.readLongLE();
         if (verifiesChecksum && stored != 0 && stored != computed) {
-            RdbDamageException damage = new RdbDamageException(
-                    "the checksum at the end of the file does not match, so any value may be corrupt");
+            RdbDamageException damage = RdbDamageException.checksumMismatch();
             throw new OperatorNeededException(
                     "Snapshot checksum mismatch at byte " + position + " (stored " + Long.toHexString(stored)
                             + ", computed " + Long.toHexString(computed)
-                            + "): the data was corrupted in transit or on disk. The data copied from it cannot be"
-                            + " trusted. Restart the sync.",
-                    damage.getMessage() + ", " + describePosition(),
+                            + "). The snapshot was corrupted in transit or on disk, so the keys copied from it cannot"
+                            + " be trusted.",
+                    String.valueOf(damage.getMessage()),
                     damage);
         }
     }

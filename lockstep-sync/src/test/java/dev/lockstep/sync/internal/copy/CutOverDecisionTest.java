@@ -82,7 +82,7 @@ class CutOverDecisionTest {
         "APPLY_THE_PINGS, ,     true,  0,   END_COPY",
         "APPLY_THE_REST,  Some, true,  30,  APPLY_THE_REST",
         "APPLY_THE_PINGS, Some, true,  1,   APPLY_THE_PINGS",
-        "APPLY_THE_REST,  Some, true,  31,  Some 30 s after writes were paused",
+        "APPLY_THE_REST,  Some, true,  31,  Sync did not catch up within 30 s after writes were paused. Some.",
         "APPLY_THE_REST,  Some, false, 999, APPLY_THE_REST",
     })
     void whileTheRestIsApplied(Step step, @Nullable String lacking, boolean pauses, long seconds, String outcome) {

@@ -79,7 +79,7 @@ class DumpPayloadTest {
         unknown[0] = 99;
         assertThatThrownBy(() -> lossless(withoutChecksum(unknown), REDIS_7_0))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("Unknown value type 99");
+                .hasMessageContaining("unknown value type 99");
     }
 
     @Test

@@ -397,7 +397,7 @@ class RdbSplitterTest {
         assertThatThrownBy(() -> walk(splitter(bad)))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("checksum mismatch at byte " + (bad.length - 8))
-                .hasMessageContaining("Restart the sync");
+                .hasMessageContaining("the keys copied from it cannot be trusted");
         walk(new RdbSplitter(new HeldSnapshot(bad), WINDOW, false));
         walk(splitter(new RdbSamples(1, 3, 5).snapshot(new RdbFormat(12), false)));
     }
@@ -409,14 +409,13 @@ class RdbSplitterTest {
         badChecksum[good.length - 1] ^= 1;
 
         assertThat(reason("HTTP/1.1 200 OK".getBytes(UTF_8)))
-                .isEqualTo("The snapshot begins with 'HTTP/1.1 '; expected REDIS or VALKEY and a version.");
+                .isEqualTo("the snapshot begins with 'HTTP/1.1 '; expected REDIS or VALKEY and a version.");
         assertThat(reason(Arrays.copyOf(good, 9)))
-                .isEqualTo("unexpected end of the snapshot at byte 9, before the first key");
+                .isEqualTo("unexpected end of the snapshot at byte 9. The damage is before the first key");
         assertThat(reason(RdbBytes.of("REDIS0012").octets(243).end()))
-                .startsWith("at byte 9, before the first key: found opcode 243");
+                .startsWith("the entry at byte 9, before the first key, has opcode 243");
         assertThat(reason(badChecksum))
-                .isEqualTo(
-                        "the checksum at the end of the file does not match, so any value may be corrupt, after the key 'a' (database 0)");
+                .isEqualTo("the checksum at the end of the snapshot does not match, so any value may be wrong");
     }
 
     private String reason(byte[] snapshot) {
@@ -524,7 +523,7 @@ class RdbSplitterTest {
             assertThatThrownBy(() -> walk(new RdbSplitter(new HeldSnapshot(cut), 64, true)))
                     .isInstanceOf(OperatorNeededException.class)
                     .hasMessageContaining("end of the snapshot at byte " + length)
-                    .hasMessageContaining("Restart the sync");
+                    .hasMessageContaining("If a new attempt fails at the same position");
         }
     }
 
