@@ -77,7 +77,8 @@ class ExistingIT {
             assertThatThrownBy(() -> copy(settings))
                     .isInstanceOf(SyncException.class)
                     .hasMessageContaining(
-                            "The target already has 1 key, such as 'a\\x0d\\x0ab' (database 1), not written by an earlier sync")
+                            "The target already has 1 key that was not written by an earlier sync: 'a\\x0d\\x0ab'"
+                                    + " (database 1)")
                     .hasMessageContaining("--existing replace");
             assertThatThrownBy(() -> copy(settings))
                     .as("it was not taken for a copy")

@@ -264,7 +264,7 @@ class LoadInputIT {
         server.command("SET", "other", "1");
         Load load = load(target, file("a.aof", commands("RPUSH list new"))).with(settings -> settings.include("list"));
 
-        assertRefused(load, "already has 1 key,", "--existing replace");
+        assertRefused(load, "already has 1 key that", "--existing replace");
         Load replacing = load.with(settings -> settings.existing(Existing.REPLACE));
         replacing.check();
         assertThat(server.command("LRANGE", "list", "0", "-1")).isEqualTo(List.of("old"));

@@ -90,7 +90,7 @@ class SpoolFaultsIT {
         try (Sync sync = start(1 << 20)) {
             assertThatThrownBy(() -> sync.awaitInStep(BOUND))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageMatching("(?s).*The full copy from 127.0.0.1:\\d+ was aborted: .*spool.*");
+                    .hasMessageMatching("(?s).*the full copy from 127.0.0.1:\\d+ was aborted, because .*spool.*");
         }
     }
 

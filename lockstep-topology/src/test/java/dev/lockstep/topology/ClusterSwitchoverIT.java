@@ -119,7 +119,7 @@ class ClusterSwitchoverIT {
             assertThat(failure).hasMessageContainingAll(at(old) + " remains the primary", "no data was lost");
 
             assertThat(failure(servers, at(target), line -> {}))
-                    .hasMessageContainingAll("only 1 of 3 primaries are reachable", "a majority must vote");
+                    .hasMessageContainingAll("only 1 of 3 primaries is reachable", "a majority must vote");
             voters.forEach(LocalServer::resume);
             until("the primary takes writes", () -> takesWrites(old));
         }

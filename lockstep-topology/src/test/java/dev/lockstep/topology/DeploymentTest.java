@@ -252,7 +252,7 @@ class DeploymentTest {
                 "redis://h/1/2 | /<database number>",
                 "redis-sentinel://h/m/x | /<database number>",
                 "redis-sentinel://h | name of the primary is missing",
-                "redis-sentinel://h/a#b | conflicting primary names a and b",
+                "redis-sentinel://h/a#b | conflicting primary names 'a' and 'b'",
                 "redis://h#m | redis-sentinel://",
                 "redis://h?sentinelPassword=x | redis-sentinel://",
                 "redis://h?sentinelTls=yes | redis-sentinel://",

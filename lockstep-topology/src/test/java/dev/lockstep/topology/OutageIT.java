@@ -43,7 +43,7 @@ class OutageIT {
             assertThat(reported(log, name)).hasSize(2);
             assertThat(reported(log, name).get(0))
                     .startsWith("WARN Shard " + name + " cannot reach its primary " + name + ": ")
-                    .endsWith("; no replica has been promoted");
+                    .endsWith(". No replica has been promoted");
             assertThat(reported(log, name).get(1))
                     .matches("INFO Shard " + name + " has a reachable primary again after \\d+\\.\\d s");
         }

@@ -198,7 +198,7 @@ class VerifyIT {
         assertThat(run.err())
                 .contains(
                         "lockstep: Cannot read the target redis://reader:***@",
-                        "rejected type with NOPERM",
+                        "rejected type (NOPERM",
                         "grant the user +type")
                 .doesNotContain("s3cret", "\tat ");
     }

@@ -75,27 +75,29 @@ final class ConvergencePolicy {
      * @param overflowed whether more keys were waiting than fit into memory
      */
     String failureMessage(ComparisonRound last, Duration took, boolean overflowed) {
-        String summary = "Keys change faster than they can be compared, so the cut-over was cancelled."
-                + " Comparing the last " + Plural.of(last.keyCount(), "changed key") + " took " + took.toMillis()
-                + " ms; expected at most " + maxRound.toMillis() + " ms. "
-                + (overflowed ? "The queue of changed keys did not fit into memory. " : "");
+        String summary = "Keys change faster than they can be compared, so the cut-over was cancelled. "
+                + (overflowed
+                        ? "The queue of changed keys did not fit into memory. "
+                        : "Comparing the last " + Plural.of(last.keyCount(), "changed key") + " took "
+                                + took.toMillis() + " ms; expected at most " + maxRound.toMillis() + " ms. "
+                                + describeLargeKeys(last));
         String advice;
         if (overflowed) {
-            advice = "Increase the Java heap (-Xmx), try again when the application changes fewer keys";
+            advice = "You can increase the Java heap (-Xmx), try again when the application changes fewer keys";
         } else if (last.isMostlyLargeKeys()) {
-            advice = "Stop writing to the large keys during the cut-over, split those keys into smaller ones";
+            advice = "You can stop writing to the large keys during the cut-over, split them";
         } else {
             advice = "Try again when the application changes fewer keys";
         }
-        return summary + describeLargeKeys(last) + "Writes were not paused, and the sync is unaffected. " + advice
+        return summary + "Writes were not paused, and the sync is unaffected. " + advice
                 + ", or add --compare-paused to compare everything while writes are paused";
     }
 
     /** The warning that replaces {@link #failureMessage} if the user stops the writes manually. */
     static String warning(ComparisonRound last, Duration took) {
-        return "Comparing the last " + Plural.of(last.keyCount(), "changed key") + " took " + took.toMillis()
-                + " ms. " + describeLargeKeys(last)
-                + "The final comparison, after you stop the writers, will take about as long.";
+        String summary = "Comparing the last " + Plural.of(last.keyCount(), "changed key") + " took " + took.toMillis()
+                + " ms. The final comparison, after you stop the writers, will take about as long. ";
+        return (summary + describeLargeKeys(last)).strip();
     }
 
     private static String describeLargeKeys(ComparisonRound round) {

@@ -62,10 +62,10 @@ final class ShardScan {
                 }
                 String advice = advice(refusal);
                 if (advice != null) {
-                    throw new SyncException("Cannot read the " + side + ": " + node.address() + " rejected SCAN with "
-                            + refusal + "; " + advice);
+                    throw new SyncException("Cannot read the " + side + ": " + node.address() + " rejected SCAN ("
+                            + refusal + "); " + advice);
                 }
-                retries.backOffOrThrow(node.address() + " rejected SCAN with " + refusal);
+                retries.backOffOrThrow(node.address() + " rejected SCAN (" + refusal + ")");
             } catch (RedisException e) {
                 retries.backOffOrThrow(String.valueOf(e.getMessage()));
             }

@@ -179,8 +179,8 @@ final class SideInspector {
                     query.sent().await();
                     if (query.command().refusal() != null) {
                         throw new SyncException("Cannot read the " + side + ": "
-                                + query.node().address() + " rejected " + String.join(" ", args) + " with "
-                                + query.command().refusal());
+                                + query.node().address() + " rejected " + String.join(" ", args) + " ("
+                                + query.command().refusal() + ")");
                     }
                 }
                 return answers;

@@ -318,7 +318,8 @@ final class SideReader {
                 ? "; grant the user +" + commandName + " and the permission to read all keys (~*)"
                 : "";
         throw new SyncException(
-                "Cannot read the " + side + ": " + address + " rejected " + commandName + " with " + refusal + advice);
+                "Cannot read the " + side + ": " + address + " rejected " + commandName + " (" + refusal + ")"
+                        + advice);
     }
 
     /** Whether the key's type or content changed during the reading. */

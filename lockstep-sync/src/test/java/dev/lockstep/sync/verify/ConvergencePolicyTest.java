@@ -55,7 +55,7 @@ class ConvergencePolicyTest {
                 .contains(
                         "Comparing the last 2 changed keys took 5000 ms; expected at most 2000 ms",
                         "key 'ranking' (database 0), a sorted set of 2,000,000 elements.",
-                        "Stop writing to the large keys")
+                        "You can stop writing to the large keys")
                 .doesNotContain("session", "fewer keys");
         assertThat(ConvergencePolicy.warning(round, Duration.ofSeconds(5))).contains("took 5000 ms", "'ranking'");
     }

@@ -236,7 +236,7 @@ final class ReplyDecoder {
     private int length(int end, int max, String kind) {
         long length = number(end);
         if (length < -1 || length > max) {
-            throw malformed(kind + " of length " + length + "; the maximum is " + max);
+            throw malformed(kind + " of length " + length + " (allowed: 0 to " + max + ")");
         }
         return (int) length;
     }
@@ -250,7 +250,7 @@ final class ReplyDecoder {
     }
 
     private static OperatorNeededException malformed(String actual) {
-        return new OperatorNeededException("Expected a RESP2 reply, got " + actual
+        return new OperatorNeededException("expected a RESP2 reply, got " + actual
                 + ". Check that the port belongs to a Redis or Valkey server, and that the URI matches"
                 + " its TLS setting");
     }

@@ -90,8 +90,8 @@ public final class CopyRegistry {
             }
             if (hasUnnamed) {
                 return "Cannot use --copy-name: the target is used by another sync that has no name. Stop the other"
-                        + " sync, delete its metadata keys (prefix " + MetadataKeys.PREFIX
-                        + ") from the target, and restart it with its own --copy-name";
+                        + " sync, delete its metadata keys (prefix '" + MetadataKeys.PREFIX
+                        + "') from the target, and restart it with its own --copy-name";
             }
             for (String name : otherNames(metadataKeys)) {
                 String other = String.valueOf(entries.get(name));
@@ -118,8 +118,8 @@ public final class CopyRegistry {
             } catch (IllegalArgumentException | IndexOutOfBoundsException e) {
                 throw new OperatorNeededException(
                         "Cannot parse the target's entry for the sync '" + name + "': \"" + entry
-                                + "\". Use the Lockstep version that started that sync. If it is no longer used, "
-                                + removalAdvice(Set.of(name)),
+                                + "\". Use the Lockstep version that started that sync."
+                            + " If the sync is no longer used, " + removalAdvice(Set.of(name)),
                         e);
             }
         }

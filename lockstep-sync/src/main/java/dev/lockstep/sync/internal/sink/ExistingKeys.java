@@ -68,9 +68,10 @@ public final class ExistingKeys {
         }
         if (counter.example != null) {
             throw new SyncException("The target already has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
-                    + String.format(Locale.ROOT, "%,d", counter.keys) + (counter.keys == 1 ? " key" : " keys")
-                    + ", such as '" + counter.example + "' (database " + counter.database + "), " + operation.origin
-                    + ". With --existing fail, existing keys are not allowed. "
+                    + String.format(Locale.ROOT, "%,d", counter.keys)
+                    + (counter.keys == 1 ? " key that was " : " keys that were ") + operation.origin
+                    + (counter.keys == 1 ? ": '" : ", such as '") + counter.example + "' (database " + counter.database
+                    + "). With --existing fail, existing keys are not allowed. "
                     + (context.selection().isAll()
                             ? "Empty the target, or use --existing replace (deletes keys that are not in the source)"
                                     + " or --existing wipe (deletes all keys first)"

@@ -91,8 +91,9 @@ public final class Fence {
                 warnings.accept("Target node " + primary.address()
                         + " rejects CLIENT LIST or CLIENT KILL, and " + refusal
                         + ". After a reconnect, a delayed write from the old connection may therefore be applied twice or"
-                        + " overwrite a newer value. Grant the target user either +watch, or both +client|list and"
-                        + " +client|kill. If you cannot, run lockstep verify after each lost connection");
+                        + " overwrite a newer value. Grant the target user +client|list and +client|kill, or +watch"
+                        + " if that permission is missing. If you cannot, run lockstep verify after each lost"
+                        + " connection");
             }
         }
     }

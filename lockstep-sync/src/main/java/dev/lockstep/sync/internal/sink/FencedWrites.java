@@ -249,14 +249,14 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         failedCheck = null;
         receiver.accept(result);
         if (failure != null && !(result instanceof Reply.Failure)) {
-            close("the target rejected the check that protects against stale writes from old connections: "
-                    + failure.text());
+            close("the target rejected the check that protects against stale writes from old connections ("
+                    + failure.text() + ")");
         }
     }
 
     private void closeWithoutPermit() {
-        close("this connection is no longer allowed to write: another process has taken over, or the"
-                + " target was emptied");
+        close("this connection is no longer allowed to write, because another process has taken over or the target"
+                + " was emptied");
     }
 
     private void close(String reason) {

@@ -41,7 +41,7 @@ public final class LargeKeyFailures {
                         + cause.getMessage()
                         + ". If a server timed out, raise the timeout in its URI. If the source closed the connection,"
                         + " raise its client-output-buffer-limit. If the target closed it, raise its"
-                        + " client-query-buffer-limit and proto-max-bulk-len. Or skip the key with --exclude");
+                        + " client-query-buffer-limit and proto-max-bulk-len. To skip the key, use --exclude");
     }
 
     public void recordSuccess(DatabaseKey key) {

@@ -164,7 +164,7 @@ public final class LeaseKeeper implements AutoCloseable {
             }
         } catch (RetryLaterException | RuntimeException e) {
             LOG.info(
-                    "Cannot release the lease (write lock) on the target: {}. It will expire automatically",
+                    "Cannot release the lease (write lock) on the target: {}. The lease will expire automatically",
                     e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -217,7 +217,7 @@ public final class Membership {
         String difference = assignment.describeMismatch(options.eventualMember(), options);
         return "Sync " + holder + " is already copying to this target "
                 + (difference == null ? "from another source" : difference)
-                + ". All sync processes must use the same source and options. To change them, stop all sync"
-                + " processes first";
+                + ". All sync processes must use the same source and options. To change the source or the options,"
+                + " stop all sync processes first";
     }
 }

@@ -165,8 +165,8 @@ public final class ReplicaWait {
         if (replicas > 0) {
             throw new OperatorNeededException(
                     "Target node " + primary.address() + " has replicas, but rejected WAIT: " + failure.text()
-                            + ". Without WAIT, a failover of the target could silently lose writes; grant the user"
-                            + " +wait");
+                            + ". Without WAIT, a failover of the target could silently lose writes. If this is a"
+                            + " permission error, grant the user +wait");
         }
         return true;
     }

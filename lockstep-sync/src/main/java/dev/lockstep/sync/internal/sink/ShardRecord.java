@@ -202,7 +202,7 @@ public record ShardRecord(
             return new ShardRecord(
                     shardNumber,
                     Long.parseLong(field(fields, COPY_ID_FIELD)),
-                    Phase.valueOf(field(fields, "phase")),
+                    parsePhase(field(fields, "phase")),
                     field(fields, REPLICATION_ID_FIELD),
                     Long.parseLong(field(fields, "offset")),
                     Integer.parseInt(field(fields, "database")),
@@ -214,10 +214,18 @@ public record ShardRecord(
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
                     "Cannot parse the target's record of source shard " + shardNumber + ": \"" + text + "\" ("
-                            + e.getMessage()
-                            + "). It may have been written by a newer version. To start a new full copy, delete the"
-                            + " keys with the prefix " + metadataKeys.prefix(),
+                            + (e instanceof NumberFormatException ? "invalid number" : e.getMessage())
+                            + "). The record may have been written by a newer version. To start a new full copy,"
+                            + " delete the keys with the prefix '" + metadataKeys.prefix() + "'",
                     e);
+        }
+    }
+
+    private static Phase parsePhase(String name) {
+        try {
+            return Phase.valueOf(name);
+        } catch (IllegalArgumentException e) {
+            throw new IllegalArgumentException("unknown phase " + name, e);
         }
     }
 

@@ -71,9 +71,8 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
         String memberOptions = sharedOptionsOf(options);
         return sharedOptions.equals(memberOptions)
                 ? null
-                : "with different options. That process has (" + sharedOptions
-                        + "), but this process with --member " + member + " has ("
-                        + memberOptions + ")";
+                : "with different options. That process uses \"" + sharedOptions
+                        + "\", but this process (--member " + member + ") uses \"" + memberOptions + "\"";
     }
 
     /**
@@ -89,7 +88,8 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
             throw new OperatorNeededException(
                     "Cannot parse the key " + metadataKeys.slotAssignmentKey()
                             + " on the target. Use the Lockstep version that wrote it. Or, to start a new full copy,"
-                            + " stop all sync processes and delete the keys with the prefix " + metadataKeys.prefix(),
+                            + " stop all sync processes and delete the keys with the prefix '"
+                            + metadataKeys.prefix() + "'",
                     e);
         }
     }

@@ -29,8 +29,8 @@ public record SlotCheckpoint(long copyId, long offset) {
             throw new OperatorNeededException(
                     "Invalid checkpoint \"" + stored
                             + "\" on the target; expected ID:OFFSET. Another client has written to a key with the"
-                            + " prefix " + metadataKeys.prefix() + ". Delete all keys with that prefix to start a new"
-                            + " full copy",
+                            + " prefix '" + metadataKeys.prefix() + "'. Delete all keys with that prefix to start a"
+                            + " new full copy",
                     e);
         }
     }

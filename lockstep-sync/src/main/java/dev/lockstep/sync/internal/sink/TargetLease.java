@@ -287,7 +287,8 @@ public final class TargetLease {
                 && !isRecognisedAsTarget(node, servers)) {
             stopIfRejected(
                     node,
-                    "Target node " + node + " is not the same server as before, and holds other data. "
+                    "Target node " + node + " is not the same server as before, and holds other data. Check which"
+                            + " server the target address points to. "
                             + pin.overwriteAdvice());
         }
         knownServers = servers; // set before writing, or another thread would take those keys for foreign data

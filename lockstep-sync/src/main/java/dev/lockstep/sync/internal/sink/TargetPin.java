@@ -6,11 +6,14 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.AtomicRename;
+import dev.lockstep.topology.internal.FileText;
 import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -64,8 +67,8 @@ public final class TargetPin {
             return null;
         } catch (IOException e) {
             throw new OperatorNeededException(
-                    "Cannot read the --pin-target file " + file + ": " + e
-                            + ". Make sure that the target address points to the right server, then delete the file",
+                    "Cannot read the --pin-target file " + file + ": " + describe(e) + ". Make sure that the target"
+                            + " address points to the right server, then delete the file",
                     e);
         }
     }
@@ -141,13 +144,13 @@ public final class TargetPin {
             pinned = latest;
             saveFailed = false;
         } catch (IOException e) {
-            String message = "Cannot write the --pin-target file " + file + ": " + e
-                    + ". Free up disk space, or choose another --spool";
+            String message = "Cannot write the --pin-target file " + file + ": " + describe(e)
+                    + ". Check the directory's permissions and free space, or choose another --spool";
             if (pinned == null) {
                 throw new OperatorNeededException(message, e);
             }
             if (!saveFailed) {
-                LOG.warn("{}. The previously pinned identity still applies", message);
+                LOG.warn("{}. The target that was recorded earlier stays pinned", message);
             }
             saveFailed = true;
         }
@@ -166,5 +169,14 @@ public final class TargetPin {
             channel.force(true);
         }
         AtomicRename.rename(draft, file);
+    }
+
+    private static String describe(IOException failure) {
+        if (failure instanceof CharacterCodingException) {
+            return "it is not a text file";
+        }
+        return failure instanceof FileAlreadyExistsException
+                ? failure.getMessage() + " is not a directory"
+                : FileText.describeFailure(failure).toString();
     }
 }

@@ -10,6 +10,7 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.internal.Causes;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -121,7 +122,8 @@ public final class AbandonmentWatcher implements AutoCloseable {
             }
             poll();
         } catch (RuntimeException e) { // one odd reply must not freeze the verdict
-            LOG.warn("Cannot check whether the application has moved to another primary: {}; retrying", e.toString());
+            LOG.warn("Cannot check whether the application has moved to another primary: {}; retrying",
+                    Causes.message(e));
         }
     }
 

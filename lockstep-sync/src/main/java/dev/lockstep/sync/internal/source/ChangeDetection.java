@@ -66,8 +66,8 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
                     return new ChangeDetection(
                             Kind.NONE,
                             false,
-                            noTracking + "; the source's notify-keyspace-events is '" + flags
-                                    + "', but must include E and A");
+                            noTracking + ", and the source's notify-keyspace-events is '" + flags
+                                    + "' but must include E and A");
                 }
                 certain &= flags != null;
             }
@@ -77,7 +77,7 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
                     "PSUBSCRIBE",
                     () -> ChangeFeed.events(source, node, IGNORE).close());
             if (noEvents != null) {
-                return new ChangeDetection(Kind.NONE, false, noTracking + "; " + noEvents);
+                return new ChangeDetection(Kind.NONE, false, noTracking + ", and " + noEvents);
             }
         }
         return new ChangeDetection(Kind.EVENTS, certain, noTracking);
@@ -113,15 +113,15 @@ public record ChangeDetection(Kind kind, boolean certain, String fallbackReason)
         return switch (kind) {
             case TRACKING -> "Changed keys are detected with CLIENT TRACKING";
             case EVENTS ->
-                "Changed keys are detected with keyspace events (" + fallbackReason + ")"
+                "Changed keys are detected with keyspace events, because " + fallbackReason
                         + (certain
                                 ? ""
-                                : ". Cannot check whether the source's notify-keyspace-events includes E and A. As a precaution,"
-                                        + " sync also rescans all keys continuously"
-                                        + " until it has confirmed that the events cover all changes");
+                                : ". Sync cannot check whether the source's notify-keyspace-events includes E and"
+                                        + " A, so it also rescans all keys continuously until it has confirmed that"
+                                        + " the events cover all changes");
             case NONE ->
-                "Changed keys cannot be detected (" + fallbackReason
-                        + "), so all keys are rescanned continuously, and the target lags by one full scan";
+                "Changed keys cannot be detected, because " + fallbackReason + ". As a result, all keys are"
+                        + " rescanned continuously, and the target lags by one full scan";
         };
     }
 }

@@ -289,7 +289,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             boolean full = e instanceof SpoolFullException;
             Message reason = full ? Message.from(e) : describeWriteFailure(e);
             if (receivingSnapshot) {
-                owner.stop("The full copy from " + node + " was aborted: " + reason);
+                owner.stop(describeAbortedCopy(e, reason.toString()));
             } else {
                 owner.pause(Message.of("sync.psync.paused", node, reason), full);
             }
@@ -340,7 +340,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         Generation current = generation;
         if (current == null) {
             throw new OperatorNeededException(
-                    "Unexpected +CONTINUE from " + node + ": no partial resync was requested");
+                    "the server replied to PSYNC with +CONTINUE, but no partial resync was requested");
         }
         return current;
     }
@@ -544,5 +544,13 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (receivingSnapshot && generation != null && !generation.canContinue()) {
             spool.abandon(generation, reason);
         }
+    }
+
+    /** A full spool needs its own advice here, since waiting does not resume an aborted copy. */
+    private String describeAbortedCopy(IOException failure, String reason) {
+        String aborted = "the full copy from " + node + " was aborted";
+        return failure instanceof SpoolFullException full
+                ? aborted + ", because " + full.problem() + ". Allow a larger spool with --spool-size"
+                : aborted + ". " + Character.toUpperCase(reason.charAt(0)) + reason.substring(1);
     }
 }

@@ -266,7 +266,7 @@ final class PsyncDecoder {
     }
 
     private static OperatorNeededException unexpected(String actual) {
-        return new OperatorNeededException("Unexpected reply to PSYNC: " + actual
-                + ". If the connection goes through a proxy, connect directly to the Redis or Valkey node.");
+        return new OperatorNeededException("the server replied to PSYNC with " + actual + ". If the connection goes"
+                + " through a proxy, connect directly to the Redis or Valkey node");
     }
 }

@@ -77,7 +77,7 @@ public final class SourceNodes implements AutoCloseable {
             return new SlotsAtPosition(slotFilter == null ? slots : slots.restrictedTo(slotFilter), position);
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
-                    "Cannot parse the CLUSTER NODES or INFO reply from source shard " + shard + ": " + e.getMessage(),
+                    "Source shard " + shard + " sent an unexpected reply to CLUSTER NODES: " + e.getMessage(),
                     e);
         }
     }

@@ -24,13 +24,13 @@ public final class ValueSizeLimit {
         return String.format(
                 Locale.ROOT,
                 "The %s uses %,d MiB on the source, but a key-by-key copy holds each value in"
-                        + " memory and supports at most %,d MiB. %s it with --exclude",
+                        + " memory and supports at most %,d MiB. %s with --exclude",
                 key,
                 sizeBytes >> 20,
                 maxBytes(heapBytes) >> 20,
                 sizeBytes > MAX_BYTES
-                        ? "Split the key, or skip"
+                        ? "Split the key, or skip it"
                         : "Increase the Java heap to " + (((sizeBytes * COPIES_OF_A_VALUE) >> 30) + 1)
-                                + " GiB (-Xmx), or skip");
+                                + " GiB (-Xmx), or skip the key");
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.spool;
 
 import dev.lockstep.sync.internal.command.StreamBytes;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.internal.FileText;
 import dev.lockstep.topology.internal.OwnerOnly;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
@@ -212,7 +213,7 @@ public final class Generation {
                 LOG.warn(
                         "Cannot persist the snapshot in {}, so it cannot be reused after a restart: {}",
                         folder,
-                        e.toString());
+                        FileText.describeFailure(e));
             }
         });
     }

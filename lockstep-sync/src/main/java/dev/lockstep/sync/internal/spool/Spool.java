@@ -1,9 +1,11 @@
 package dev.lockstep.sync.internal.spool;
 
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.topology.internal.FileText;
 import dev.lockstep.topology.internal.FolderLock;
 import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -92,8 +94,11 @@ public final class Spool implements AutoCloseable {
                 throw e;
             }
         } catch (IOException e) {
+            String reason = e instanceof FileAlreadyExistsException
+                    ? e.getMessage() + " is not a directory"
+                    : FileText.describeFailure(e).toString();
             throw new OperatorNeededException(
-                    "Cannot use the spool directory " + folder + ": " + e
+                    "Cannot use the spool directory " + folder + ": " + reason
                             + ". Check its permissions and free space, or use another directory.",
                     e);
         }

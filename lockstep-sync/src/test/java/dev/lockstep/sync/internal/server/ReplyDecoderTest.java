@@ -109,7 +109,7 @@ class ReplyDecoderTest {
     void whatIsNoReplyIsRefused(String text) {
         assertThatThrownBy(() -> decode(new ReplyDecoder(100), Unpooled.copiedBuffer(text, UTF_8)))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("Expected a RESP2 reply");
+                .hasMessageContaining("expected a RESP2 reply");
     }
 
     @Test
@@ -149,7 +149,7 @@ class ReplyDecoderTest {
                     at += count;
                 }
             } catch (OperatorNeededException e) {
-                assertThat(e).hasMessageContaining("Expected a RESP2 reply");
+                assertThat(e).hasMessageContaining("expected a RESP2 reply");
             }
         }
     }

@@ -168,7 +168,7 @@ class PsyncDecoderTest {
     void whatNoServerSays(String bytes) {
         assertThatThrownBy(() -> reported(bytes))
                 .isInstanceOf(OperatorNeededException.class)
-                .hasMessageContaining("Unexpected reply to PSYNC");
+                .hasMessageContaining("the server replied to PSYNC with");
     }
 
     @Test

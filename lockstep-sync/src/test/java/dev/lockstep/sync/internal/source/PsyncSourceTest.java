@@ -189,7 +189,7 @@ class PsyncSourceTest {
             Received.until(
                     "it is told",
                     () -> received.reported.stream()
-                            .anyMatch(text -> text.contains("Unexpected reply to PSYNC")
+                            .anyMatch(text -> text.contains("the server replied to PSYNC with")
                                     || text.contains("no partial resync was requested")));
             answer.set(copy("abc", ""));
             received.awaitTold("arrived", 1);
@@ -343,7 +343,7 @@ class PsyncSourceTest {
             assertThat(ends.get()).isLessThanOrEqualTo(1);
             assertThat(snapshot.get()).isLessThanOrEqualTo(sound.length());
         }
-        assertThat(errors).hasSizeBetween(1000, 9999).allMatch(text -> text.startsWith("Unexpected reply to"));
+        assertThat(errors).hasSizeBetween(1000, 9999).allMatch(text -> text.startsWith("the server replied to PSYNC"));
     }
 
     /** What counts bytes of a snapshot, and how often it ended. */

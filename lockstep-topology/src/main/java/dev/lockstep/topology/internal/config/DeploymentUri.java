@@ -237,7 +237,8 @@ public record DeploymentUri(String uri) {
         for (String other : new String[] {fragment, sentinelMasterId}) {
             if (other != null && !other.isEmpty()) {
                 if (name != null && !name.equals(other)) {
-                    throw invalidUri("conflicting primary names " + name + " and " + other + "; specify only one");
+                    throw invalidUri("conflicting primary names " + printable(name) + " and " + printable(other)
+                            + "; specify only one");
                 }
                 name = other;
             }
@@ -371,7 +372,8 @@ public record DeploymentUri(String uri) {
     private static Tls parseTls(Map<String, String> options) {
         String verify = options.getOrDefault("verifyPeer", "full").toUpperCase(Locale.ROOT);
         if (!Set.of("FULL", "CA", "NONE").contains(verify)) {
-            throw invalidUri("option verifyPeer is " + printable(verify) + "; expected full, ca or none");
+            throw invalidUri("option verifyPeer is " + printable(options.getOrDefault("verifyPeer", verify))
+                    + "; expected full, ca or none");
         }
         return new Tls(
                 SslVerifyMode.valueOf(verify),

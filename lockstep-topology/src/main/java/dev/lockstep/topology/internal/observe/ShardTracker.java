@@ -341,7 +341,7 @@ final class ShardTracker {
             return "has no primary yet, so its commands are waiting. "
                     + diagnosis.get().toException().getMessage();
         }
-        String noSuccessor = "; no replica has been promoted";
+        String noSuccessor = ". No replica has been promoted";
         if (accepted.demoted()) {
             return "has no primary: " + accepted.primary() + " " + demotionReason() + noSuccessor
                     + ", so the shard's commands are waiting";

@@ -52,7 +52,7 @@ final class ClusterSwitchover {
             "The replica may still complete the failover later, without data loss; check its log";
     private static final String VOTE_INTERVAL_HINT =
             "If the shard failed over recently, retry later: Redis Cluster waits 2 x cluster-node-timeout"
-                    + " between votes on failovers of the same shard. ";
+                    + " between votes on failovers of the same shard";
 
     /** Provides the connections, the current topology, and {@code await}, which polls a condition and returns false on timeout. */
     private final SwitchoverContext context;
@@ -79,7 +79,8 @@ final class ClusterSwitchover {
             Node primary = shard.primary();
             if (primary == null || !primary.reachable()) {
                 throw SwitchoverErrors.refused("the primary of shard " + shard.name()
-                        + " is unreachable; this requires a failover, not a switchover");
+                        + " is unreachable. A switchover requires a working primary; wait for the cluster to fail"
+                        + " over, then retry");
             }
             NodeAddress target = requestedTarget == null ? mostUpToDateReplica(shard) : requestedTarget;
             return handOver(shard.name(), primary.address(), target, connectedMembers(shard, primary.address()), false);
@@ -98,8 +99,8 @@ final class ClusterSwitchover {
                 voters.stream().filter(ClusterSwitchover::hasReachablePrimary).count();
         if (reachableCount * 2 <= voters.size()) {
             throw SwitchoverErrors.refused("only " + reachableCount + " of " + voters.size()
-                    + " primaries are reachable, but a majority must vote for the promotion;"
-                    + " restore the unreachable primaries");
+                    + (reachableCount == 1 ? " primaries is" : " primaries are") + " reachable, but a majority must"
+                    + " vote for the promotion; restore the unreachable primaries");
         }
     }
 
@@ -114,7 +115,7 @@ final class ClusterSwitchover {
                 return shards.get(0);
             }
             throw SwitchoverErrors.refused("the cluster has " + shards.size()
-                    + " shards; specify the replica to promote, one of " + describeReplicas(shards));
+                    + " shards; specify the replica to promote (" + describeReplicas(shards) + ")");
         }
         for (Shard shard : shards) {
             if (shard.primary() != null && shard.primary().address().equals(requestedTarget)) {
@@ -125,14 +126,15 @@ final class ClusterSwitchover {
             }
         }
         throw SwitchoverErrors.refused(
-                requestedTarget + " is not a replica of the cluster; specify one of " + describeReplicas(shards));
+                requestedTarget + " is not a replica of the cluster (" + describeReplicas(shards) + ")");
     }
 
     private static String describeReplicas(List<Shard> shards) {
-        return shards.stream()
+        String replicas = shards.stream()
                 .flatMap(shard -> shard.replicas().stream())
                 .map(replica -> replica.address().toString())
                 .collect(Collectors.joining(", "));
+        return replicas.isEmpty() ? "there are no replicas; add one first" : "choose from " + replicas;
     }
 
     /** The answering replica with the highest offset. */
@@ -181,7 +183,8 @@ final class ClusterSwitchover {
                 new ReplicationLoginCheck(context.connections()).check(oldPrimary, List.of(target), members);
         if (uncheckedReason != null) {
             context.reportProgress(
-                    "Cannot check in advance that all nodes can authenticate to " + target + ": " + uncheckedReason);
+                    "Cannot check in advance that all nodes can authenticate to " + target + ": " + uncheckedReason
+                            + ". Continuing without this check");
         }
         if (!isReversal) {
             // Checks that the target's users and settings would let applications log in and write.
@@ -325,7 +328,7 @@ final class ClusterSwitchover {
                 + PROMOTION_TIMEOUT.toSeconds() + " s; ";
         return stillPrimary
                 ? SwitchoverErrors.leftUnchanged(message + oldPrimary + " remains the primary, and no data was lost. "
-                        + VOTE_INTERVAL_HINT + LATE_TAKEOVER_HINT)
+                        + LATE_TAKEOVER_HINT + ". " + VOTE_INTERVAL_HINT)
                 : SwitchoverErrors.leftChanged(message + "the old primary " + oldPrimary
                         + " does not report the primary role either, so the shard may have no primary."
                         + " Check the logs of both servers");

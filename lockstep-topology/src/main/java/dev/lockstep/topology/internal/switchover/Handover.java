@@ -96,8 +96,8 @@ final class Handover {
                 infoByNode ->
                         candidates.stream().allMatch(replica -> hasReached(infoByNode.get(replica), finalPosition)))) {
             throw failure("not all replicas caught up within " + CATCH_UP_TIMEOUT.toMillis()
-                    + " ms after writes were paused: " + describePositions(poll.infoByNode(), finalPosition)
-                    + "; retry when the replication lag is lower");
+                    + " ms after writes were paused (" + describePositions(poll.infoByNode(), finalPosition)
+                    + "). Retry when the replication lag is lower");
         }
         context.reportProgress("Writes are paused at offset " + finalPosition.offset()
                 + ", and all replicas have caught up. Starting the failover ...");
@@ -285,8 +285,8 @@ final class Handover {
         RedisException failure = context.retry(DEMOTION_TIMEOUT, () -> makeReplicaOf(oldPrimary, announced));
         if (failure != null) {
             throw abortKeepingWritesPaused(
-                    newPrimary + " is the primary, but the old primary could not be demoted to a replica: "
-                            + failure.getMessage());
+                    newPrimary + " is the primary, but the old primary could not be demoted to a replica ("
+                            + failure.getMessage() + ")");
         }
         // The CLIENT UNPAUSE undo step is no longer needed.
         undo.discardLast();
@@ -342,9 +342,8 @@ final class Handover {
             RewriteRisk.assess(oldPrimary)
                     .ifPresentOrElse(
                             risk -> context.warn("Skipped CONFIG REWRITE on the old primary " + group.primary()
-                                    + ". After a rewrite, " + risk
-                                    + ". Add a replicaof line for the new primary to its configuration file. Without that line, the"
-                                    + " server comes back from a restart as a primary"),
+                                    + ", because after a rewrite " + risk + ". Add a replicaof line for the new"
+                                    + " primary to that server's configuration file, or it will restart as a primary"),
                             () -> oldPrimary.execute("CONFIG", "REWRITE"));
         } catch (RedisException e) {
             LOG.info(

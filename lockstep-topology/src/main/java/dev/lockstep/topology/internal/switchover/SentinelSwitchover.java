@@ -254,9 +254,9 @@ final class SentinelSwitchover {
         if (uncheckedReason != null && !loginCheck.nodesDenyingConfigGet().isEmpty()) {
             Deployment deployment = context.watcher().deployment();
             throw SwitchoverErrors.refused(
-                    "cannot check that all nodes can authenticate to the new primary: " + uncheckedReason
-                            + ". To grant the permission that this check requires, run these commands as a user with"
-                            + " ACL SETUSER permission",
+                    "cannot check that all nodes can authenticate to the new primary (" + uncheckedReason
+                            + "). To grant the missing permission, run these commands as a user with ACL SETUSER"
+                            + " permission",
                     loginCheck.nodesDenyingConfigGet().stream()
                             .map(node -> AclCommands.grant(deployment, node, "+config|get"))
                             .toList());
@@ -317,8 +317,8 @@ final class SentinelSwitchover {
                         == 1);
         if (!alone) {
             throw SwitchoverErrors.refused(
-                    "another switchover is in progress. Wait for it to finish. Its connection is named '"
-                            + SwitchoverContext.CLIENT_NAME + "' in CLIENT LIST on " + group.primary());
+                    "another switchover is in progress (its connection is named '" + SwitchoverContext.CLIENT_NAME
+                            + "' in CLIENT LIST on " + group.primary() + "). Wait for it to finish");
         }
     }
 

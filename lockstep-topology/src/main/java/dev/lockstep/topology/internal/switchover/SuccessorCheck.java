@@ -63,9 +63,9 @@ final class SuccessorCheck {
             objections.forEach(context::warn);
         } else if (!objections.isEmpty()) {
             throw SwitchoverErrors.refused(
-                    String.join("; ", objections)
-                            + ". To proceed anyway, add --accept-differences (in Java: acceptDifferences). For a permanent"
-                            + " fix, see lockstep doctor. For a temporary fix that lasts until the next restart, run these commands",
+                    joinObjections()
+                            + ". To proceed anyway, add --accept-differences (in Java: acceptDifferences). For a"
+                            + " permanent fix, run lockstep doctor. For a fix that lasts until the next restart, run",
                     fixCommands);
         }
     }
@@ -112,8 +112,9 @@ final class SuccessorCheck {
                 boolean hasQuote = current.usersAndModules.usersWithQuotes().contains(user);
                 objections.add(message + ", and " + usageNote
                         + (hasQuote
-                                ? ". Copy this user only to a server that uses an aclfile. The user's ACL rules contain a quote"
-                                        + " character, so any other server would fail to restart after CONFIG REWRITE"
+                                ? ". The user's ACL rules contain a quote character, so copy the user only to a"
+                                        + " server that uses an aclfile; any other server would fail to restart"
+                                        + " after CONFIG REWRITE"
                                 : ""));
                 fixCommands.add(hasQuote ? ShellText.decision(copyCommand) : copyCommand);
             }
@@ -135,8 +136,9 @@ final class SuccessorCheck {
 
     private void checkWrites(NodeSetup current, NodeSetup candidate, int replicaCount) {
         if (Long.parseLong(candidate.settings.getOrDefault(MIN_REPLICAS_SETTING, "0")) > replicaCount) {
-            objections.add(candidate.address + " would reject all writes: its " + MIN_REPLICAS_SETTING + " is "
-                    + candidate.settings.get(MIN_REPLICAS_SETTING) + ", but it would have " + replicaCount
+            objections.add("replica " + candidate.address + " would reject all writes once promoted, because its "
+                    + MIN_REPLICAS_SETTING + " is "
+                    + candidate.settings.get(MIN_REPLICAS_SETTING) + " and it would have only " + replicaCount
                     + (replicaCount == 1 ? " replica" : " replicas"));
             fixCommands.add(ShellText.decision(
                     cli.at(candidate.address, "CONFIG SET " + MIN_REPLICAS_SETTING + " " + replicaCount)));
@@ -149,8 +151,9 @@ final class SuccessorCheck {
         if (maxMemoryBytes > 0
                 && usedBytes > maxMemoryBytes
                 && (primaryMaxMemoryBytes == 0 || primaryMaxMemoryBytes > maxMemoryBytes)) {
-            objections.add(candidate.address + " would evict keys or reject writes once promoted, because it uses "
-                    + usedBytes + " bytes and its maxmemory is only " + maxMemoryBytes);
+            objections.add("replica " + candidate.address + " would evict keys or reject writes once promoted,"
+                    + " because it uses " + usedBytes + " bytes and its maxmemory is only " + maxMemoryBytes
+                    + " bytes");
             fixCommands.add(
                     ShellText.decision(cli.at(candidate.address, "CONFIG SET maxmemory " + primaryMaxMemoryBytes)));
         }
@@ -175,5 +178,14 @@ final class SuccessorCheck {
             context.warn(candidate.address + " differs from the primary: " + String.join("; ", differences)
                     + ". Run lockstep doctor for the commands that align the two servers");
         }
+    }
+
+    /** The objections as sentences. The first stays in lower case, since it follows a colon. */
+    private String joinObjections() {
+        StringBuilder text = new StringBuilder(objections.get(0));
+        for (String objection : objections.subList(1, objections.size())) {
+            text.append(". ").append(Character.toUpperCase(objection.charAt(0))).append(objection.substring(1));
+        }
+        return text.toString();
     }
 }

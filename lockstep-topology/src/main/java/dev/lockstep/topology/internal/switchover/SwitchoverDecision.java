@@ -70,10 +70,12 @@ record SwitchoverDecision(
         Electorate electorate = group.electorate();
         if (!electorate.hasMajority()) {
             // count() and cure() are phrases: how many sentinels reply, and what to do about the others.
-            throw SwitchoverErrors.refused(
-                    electorate.count() + ", but a majority is required" + describeErrors(group) + ". "
-                            + electorate.cure(),
-                    group.sentinelResetCommands());
+            String reason = electorate.count() + ", but a majority is required" + describeErrors(group) + ". "
+                    + electorate.cure();
+            List<String> resetCommands = group.sentinelResetCommands();
+            throw resetCommands.isEmpty()
+                    ? SwitchoverErrors.refused(reason)
+                    : SwitchoverErrors.refused(reason + ". To reset the sentinels, run", resetCommands);
         }
         for (SentinelState sentinel : group.sentinels()) {
             if (!sentinel.primary().equals(group.primary())) {
@@ -94,7 +96,7 @@ record SwitchoverDecision(
     private static String describeErrors(SentinelGroupSnapshot group) {
         return group.errorByServer().isEmpty()
                 ? ""
-                : "; " + group.errorByServer().values().stream().sorted().collect(Collectors.joining("; "));
+                : group.errorByServer().values().stream().sorted().collect(Collectors.joining("; ", " (", ")"));
     }
 
     private static void checkPrimary(SentinelGroupSnapshot group) {

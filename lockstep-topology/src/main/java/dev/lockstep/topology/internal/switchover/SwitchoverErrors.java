@@ -30,10 +30,10 @@ final class SwitchoverErrors {
      */
     static SwitchoverException refused(String reason, List<String> fixCommands) {
         String commentedOutHint = fixCommands.stream().anyMatch(ShellText::isDecision)
-                ? " (review any command that starts with #, and remove the # to run it)"
+                ? "\nReview any command that starts with #, and remove the # to run it"
                 : "";
-        return leftUnchanged("The switchover was refused: " + reason + commentedOutHint + ":\n  "
-                + String.join("\n  ", fixCommands) + "\nNothing was changed");
+        return leftUnchanged("The switchover was refused: " + reason + ":\n  " + String.join("\n  ", fixCommands)
+                + commentedOutHint + "\nNothing was changed");
     }
 
     /** Wraps a failure of the switchover's thread, so that it also has the caller's stack trace. */
@@ -41,5 +41,12 @@ final class SwitchoverErrors {
         SwitchoverException copy = new SwitchoverException(failure.changed(), String.valueOf(failure.getMessage()));
         copy.initCause(failure);
         return copy;
+    }
+
+    /** The failure's message without its opening and closing phrases, for use inside another message. */
+    static String reasonOf(SwitchoverException failure) {
+        return String.valueOf(failure.getMessage())
+                .replaceFirst("^The switchover (was refused|failed|did not complete): ", "")
+                .replaceFirst("(\\. )?Nothing was changed$", "");
     }
 }

@@ -40,7 +40,7 @@ record SwitchoverReversal(
             for (int attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
                 try {
                     Switchover result = switchBack.get();
-                    String remarks = result.remarks().isEmpty() ? "" : ". " + String.join("; ", result.remarks());
+                    String remarks = result.remarks().isEmpty() ? "" : ". " + String.join(". ", result.remarks());
                     return new SwitchoverException(
                             !result.to().equals(oldPrimary),
                             "The switchover was rolled back: " + reason + ". " + result.to()
@@ -49,16 +49,18 @@ record SwitchoverReversal(
                 } catch (SwitchoverException e) {
                     if (e.changed()) {
                         return SwitchoverErrors.leftChanged("After the switchover, " + reason + ". Switching back to "
-                                + oldPrimary + " ended with an error: " + e.getMessage());
+                                + oldPrimary + " ended with an error: " + SwitchoverErrors.reasonOf(e));
                     }
-                    obstacle = String.valueOf(e.getMessage());
+                    obstacle = SwitchoverErrors.reasonOf(e);
                 } catch (RedisException e) {
                     obstacle = String.valueOf(e.getMessage());
                 }
             }
         }
-        return SwitchoverErrors.leftChanged(newPrimary + " is the primary now, and no acknowledged write was lost, but "
-                + reason + ". The switchover was not rolled back: " + obstacle + ". "
+        String separator = obstacle.endsWith("\n") ? "" : ". "; // a reason with commands ends with a line break
+        return SwitchoverErrors.leftChanged(newPrimary
+                + " is the primary now, and no acknowledged write was lost, but " + reason
+                + ". The switchover was not rolled back: " + obstacle + separator
                 + describeFixes(loginsAtNewPrimary));
     }
 
