@@ -123,7 +123,8 @@ class MemoryAndDiskIT {
                 evict(target.primary(), "allkeys-lru");
                 SyncProgress.Lane lane = Copies.awaitTrouble(sync, BOUND, "Set its maxmemory-policy to noeviction");
                 assertThat(lane.problem())
-                        .startsWith("error: ")
+                        .startsWith("target node ")
+                        .contains("has evicted keys")
                         .contains(":" + target.primary().port());
                 assertThat(lane.phase()).isNotEqualTo(SyncProgress.Phase.LIVE);
                 stopEvicting(target.primary());

@@ -129,7 +129,7 @@ class ConnectProblemsIT {
         TopologyException failure = failure(sentinels(":" + DATA + "@", SENTINEL, "nonesuch"));
 
         assertThat(failure.kind()).isEqualTo(Kind.UNKNOWN_NAME);
-        assertThat(failure).hasMessageContaining("named nonesuch").hasMessageContaining("(available: mymaster)");
+        assertThat(failure).hasMessageContaining("named 'nonesuch'").hasMessageContaining("(available: mymaster)");
     }
 
     @Test

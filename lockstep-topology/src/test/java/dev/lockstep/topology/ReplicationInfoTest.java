@@ -115,7 +115,7 @@ class ReplicationInfoTest {
     @CsvSource({
         "'', has no role field; check that",
         "role:master, has no master_replid field; check that",
-        "role:sentinel master_replid:a, role:sentinel; expected master or slave",
+        "role:sentinel master_replid:a, role 'sentinel' in the reply to INFO replication; expected master or slave",
         "role: master_replid:a, has no role field; check that",
         "-ERR, has no role field; check that"
     })

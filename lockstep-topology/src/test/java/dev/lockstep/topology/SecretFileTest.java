@@ -89,10 +89,10 @@ class SecretFileTest {
     @CsvSource(
             delimiter = '|',
             value = {
-                "'s3cret \n' | remove it or, if it is part of the password, specify the password in the URI",
+                "'s3cret \n' | remove it or, if it is part of the secret, specify the secret in the URI",
                 "'s3cret\t' | remove it",
                 "'s3cret\u00A0' | remove it",
-                "'' | is empty; expected a password on its first line",
+                "'' | is empty; expected the secret on its first line",
                 "'\n' | is empty",
                 "'\ns3cret' | starts with a blank line",
                 "'s\u00003\u0000' | UTF-16 without a byte order mark",

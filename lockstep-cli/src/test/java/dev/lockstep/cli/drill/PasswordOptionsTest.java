@@ -89,7 +89,7 @@ class PasswordOptionsTest {
                 parse("--sentinel-password-file", file("rw-------", "first ").toString());
         assertThatThrownBy(() -> secrets.sentinelPassword(output))
                 .hasMessageContaining("--sentinel-password-file")
-                .hasMessageContaining("specify the password with --sentinel-password");
+                .hasMessageContaining("specify the secret with --sentinel-password");
     }
 
     @Test

@@ -21,7 +21,7 @@ class InfoTextTest {
     @Test
     void an_error_names_a_section_only_if_the_reply_is_of_that_section() {
         assertThatThrownBy(() -> new InfoText(TEXT).number("db0", 0))
-                .hasMessageStartingWith("Unexpected reply to INFO: db0:keys=2");
+                .hasMessageStartingWith("Unexpected value 'keys=2' for db0 in the reply to INFO;");
         assertThatThrownBy(() -> new InfoText("INFO server", TEXT).required("run_id"))
                 .hasMessageStartingWith("The reply to INFO server has no run_id");
     }

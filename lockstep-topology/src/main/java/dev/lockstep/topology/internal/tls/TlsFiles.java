@@ -69,7 +69,10 @@ final class TlsFiles {
             try {
                 content = read();
             } catch (IllegalArgumentException e) {
-                LOG.warn("{}. Continuing with the previous certificates and key", e.getMessage());
+                LOG.warn(
+                        "Continuing with the previous certificates and key, because the changed files cannot be"
+                                + " loaded: {}",
+                        e.getMessage());
             }
         }
         return content;
@@ -119,7 +122,7 @@ final class TlsFiles {
         PrivateKey key = PrivateKeys.readFirst(blocks, password);
         if (key == null) {
             throw new GeneralSecurityException("the file contains no private key, only "
-                    + String.join(", ", blocks.stream().map(Pem::label).toList())
+                    + String.join(", ", blocks.stream().map(Pem::label).distinct().toList())
                     + "; check whether certFile and keyFile are swapped");
         }
         if (certFile.equals(keyFile) && blocks.stream().noneMatch(TlsFiles::isCertificate)) {
@@ -165,7 +168,8 @@ final class TlsFiles {
                 return keyManagers(store, secret);
             }
         }
-        throw new GeneralSecurityException("the key store contains no private key; expected the client's private key");
+        throw new GeneralSecurityException(
+                "the key store contains no private key; add the client's key and certificate to it");
     }
 
     private static KeyManagerFactory keyManagers(KeyStore store, char[] password) throws GeneralSecurityException {

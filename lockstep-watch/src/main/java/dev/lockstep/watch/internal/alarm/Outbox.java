@@ -367,7 +367,11 @@ public final class Outbox {
             if (receiver.isAtMostOnce()) {
                 giveUp(each, reason);
             } else if ((failure.refused || each.attempts >= FAILURE_THRESHOLD) && countFailureOnce(each)) {
-                LOG.warn("Cannot deliver an alarm to {}: {}. Will retry \"{}\"", name, reason, each.alarm.summary());
+                LOG.warn(
+                        "Cannot deliver an alarm to {}: {}. Will retry the alarm \"{}\"",
+                        name,
+                        reason,
+                        each.alarm.summary());
             }
         }
         if (receiver.isAtMostOnce()) {

@@ -9,7 +9,9 @@ import dev.lockstep.watch.internal.io.Json;
 import dev.lockstep.watch.internal.io.UrlCredentials;
 import java.io.IOException;
 import java.net.ConnectException;
+import java.net.SocketTimeoutException;
 import java.net.URI;
+import java.net.UnknownHostException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -22,6 +24,7 @@ import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -130,8 +133,12 @@ public final class WebhookReceiver implements AlarmReceiver {
             return () -> value;
         }
         if (!text.matches("file:.+")) {
-            throw new IllegalArgumentException(
-                    option + " must be given as file:PATH or env:NAME, to keep the value out of the process list");
+            boolean isUrl = option.endsWith(":"); // unlike a secret or a header, the URL may be given literally
+            throw new IllegalArgumentException(option
+                    + (isUrl
+                            ? " expected a URL, file:PATH or env:NAME, where NAME has only letters, digits and"
+                                    + " underscores"
+                            : " must be given as file:PATH or env:NAME, to keep the value out of the process list"));
         }
         Path path = TypedPath.of(text.substring("file:".length()));
         SecretFile file = new SecretFile(option, path, "");
@@ -215,16 +222,16 @@ public final class WebhookReceiver implements AlarmReceiver {
                     target.proxy,
                     TIMEOUT);
         } catch (ConnectException e) {
-            // These messages name at most the host: no path has been sent.
-            Throwable cause = Objects.requireNonNullElse(e.getCause(), e);
-            String detail = cause.getClass().getSimpleName() + ": " + cause.getMessage();
+            Message detail = describeConnectFailure(Objects.requireNonNullElse(e.getCause(), e));
             throw DeliveryException.unavailable(
                     target.proxy == null
                             ? Message.of("watch.delivery.unreachable", detail)
                             : Message.of("watch.delivery.unreachable-proxy", target.proxy, detail),
                     0);
         } catch (IOException | IllegalArgumentException e) { // its message may contain the secret URL
-            String detail = e.getClass().getSimpleName();
+            Message detail = e instanceof SocketTimeoutException
+                    ? Message.of("watch.copy.timeout")
+                    : Message.verbatim(e.getClass().getSimpleName());
             throw DeliveryException.refused(
                     target.proxy == null
                             ? Message.of("watch.delivery.no-response", detail)
@@ -244,5 +251,15 @@ public final class WebhookReceiver implements AlarmReceiver {
                 request.uri(),
                 response,
                 Stream.concat(target.secretsToRedact.stream(), tokens).toList());
+    }
+
+    /** These messages name at most the host: no path has been sent. */
+    private static Message describeConnectFailure(Throwable cause) {
+        if (cause instanceof UnknownHostException) {
+            return Message.of("watch.copy.unknown-host"); // its message is only the name
+        }
+        return cause instanceof SSLException
+                ? Message.join(Message.Separator.COLON, Message.verbatim("TLS"), Message.from(cause))
+                : Message.from(cause);
     }
 }

@@ -37,8 +37,7 @@ public final class Http {
             boolean isHttp = "http".equalsIgnoreCase(uri.getScheme()) || "https".equalsIgnoreCase(uri.getScheme());
             if (isHttp && uri.getPort() <= LAST_PORT && uri.getRawAuthority() != null) {
                 if (uri.getRawAuthority().contains("@")) {
-                    throw new IllegalArgumentException(
-                            description + " is malformed: it must not contain a username or password");
+                    throw new IllegalArgumentException(description + " must not contain a username or password");
                 }
                 return uri;
             }

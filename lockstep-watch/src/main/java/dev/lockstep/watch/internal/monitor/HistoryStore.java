@@ -3,6 +3,7 @@ package dev.lockstep.watch.internal.monitor;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 
+import dev.lockstep.topology.internal.FileText;
 import dev.lockstep.topology.internal.FolderLock;
 import dev.lockstep.topology.internal.OwnerOnly;
 import dev.lockstep.watch.internal.history.History;
@@ -12,6 +13,7 @@ import dev.lockstep.watch.internal.model.Issue;
 import dev.lockstep.watch.internal.model.Verdict;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -114,7 +116,9 @@ public final class HistoryStore implements AutoCloseable {
             Path file = OwnerOnly.createDirectories(folder).toRealPath().resolve("lock");
             lock = FolderLock.acquire(file, pid -> new IOException("in use by another lockstep watch process"));
         } catch (IOException e) {
-            String reason = e.getClass() == IOException.class ? e.getMessage() : e.toString();
+            String reason = e instanceof FileAlreadyExistsException
+                    ? "not a directory"
+                    : FileText.describeFailure(e).toString();
             throw new UncheckedIOException(
                     "Cannot use history directory " + folder + " (" + reason
                             + "). Specify a different directory with --history",
@@ -147,7 +151,8 @@ public final class HistoryStore implements AutoCloseable {
             return Stored.EMPTY;
         } catch (IOException e) {
             throw new UncheckedIOException(
-                    "Cannot read " + file + " (" + e.getMessage() + "). Specify a different directory with --history",
+                    "Cannot read history file " + file + " (" + FileText.describeFailure(e)
+                            + "). Specify a different directory with --history",
                     e);
         }
     }

@@ -86,7 +86,7 @@ public final class AccessPolicy {
                 String message = String.valueOf(e.getMessage());
                 if (!message.equals(lastWarning)) {
                     lastWarning = message;
-                    LOG.warn("{}. The previous token remains in use", message);
+                    LOG.warn("The previous token remains in use, because the new one cannot be loaded. {}", message);
                 }
             }
         }
