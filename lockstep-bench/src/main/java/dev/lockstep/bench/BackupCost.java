@@ -26,13 +26,13 @@ public final class BackupCost {
             new Options.Spec("--heap", "heap size of the backup process, in MB", 256, 32));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
-            new ResultTable.Column("primary's CPU, s", 2, true),
-            new ResultTable.Column("primary forks", 0, false),
-            new ResultTable.Column("replica's CPU, s", 2, false),
-            new ResultTable.Column("replica forks", 0, false),
+            new ResultTable.Column("Primary CPU time (s)", 2, true),
+            new ResultTable.Column("Primary forks", 0, false),
+            new ResultTable.Column("Replica CPU time (s)", 2, false),
+            new ResultTable.Column("Replica forks", 0, false),
             new ResultTable.Column("writes/s", 0, false),
-            new ResultTable.Column("Lockstep's CPU, s", 2, false),
-            new ResultTable.Column("Lockstep's peak memory, MB", 0, false));
+            new ResultTable.Column("Lockstep CPU time (s)", 2, false),
+            new ResultTable.Column("Lockstep peak memory (MB)", 0, false));
 
     /** The kind of backup that runs during a round's writes. */
     private enum BackupMethod {

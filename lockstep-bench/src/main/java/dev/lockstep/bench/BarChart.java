@@ -43,8 +43,11 @@ final class BarChart {
                     y - 11,
                     MAX_BAR_WIDTH * median / maxMedian,
                     isLockstep ? LOCKSTEP_COLOR : OTHER_COLOR));
-            String figure = String.format(
-                    Locale.ROOT, "%,.0f %s", median, table.columns().get(0).name());
+            // A column is named by its unit alone, such as "ops/s", or like "Duration (s)".
+            String column = table.columns().get(0).name();
+            String figure = column.endsWith(")")
+                    ? String.format(Locale.ROOT, "%s: %,.0f", column, median)
+                    : String.format(Locale.ROOT, "%,.0f %s", median, column);
             String ratio = isLockstep
                     ? ""
                     : String.format(

@@ -75,7 +75,7 @@ public final class ClientCost {
         out.printf(Locale.ROOT, "| `INFO` calls per read | %.3f | %.3f | |%n", infos, baselineInfos);
         row(
                 out,
-                "Server command time per read, µs",
+                "Server command time per read (µs)",
                 Ratios.median(Arrays.stream(lockstepCosts).map(Cost::micros)),
                 Ratios.median(Arrays.stream(lettuceCosts).map(Cost::micros)));
     }
@@ -121,7 +121,7 @@ public final class ClientCost {
                 String kind = deployments.get(i / 2).sentinels().isEmpty() ? "cluster of 6 nodes" : "Sentinel";
                 row(
                         out,
-                        "Idle CPU time in ms/s, " + kind,
+                        "Idle CPU time, " + kind + " (ms/s)",
                         1e3 * (after[i] - before[i]) / measureSeconds,
                         1e3 * (after[i + 1] - before[i + 1]) / measureSeconds);
             }

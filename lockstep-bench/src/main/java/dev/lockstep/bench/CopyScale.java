@@ -189,7 +189,7 @@ public final class CopyScale {
         rounds.put("The target", target);
         results.add(new ResultTable(
                 format("%,d SETs of %d bytes", writes, VALUE_BYTES),
-                List.of(new Column("CPU per write, µs", 2, true)),
+                List.of(new Column("CPU time per write (µs)", 2, true)),
                 rounds));
     }
 
@@ -201,8 +201,8 @@ public final class CopyScale {
             results.compare(
                     format("%,d SETs/s in pipelines of %d", RATE, PIPELINE),
                     List.of(
-                            new Column("sync CPU per write, µs", 2, true),
-                            new Column("target CPU per write, µs", 2, false)),
+                            new Column("Sync CPU time per write (µs)", 2, true),
+                            new Column("Target CPU time per write (µs)", 2, false)),
                     List.of(many, few),
                     Copy::toString,
                     copy -> copy.write(scaled(4 * RATE), RATE));
@@ -234,10 +234,10 @@ public final class CopyScale {
             results.add(new ResultTable(
                     format("%,d SETs/s; JVM processor count set to 8", RATE),
                     List.of(
-                            new Column("busiest thread, % of sync CPU", 0, false),
-                            new Column("busiest shard thread, %", 0, false),
-                            new Column("busiest source reader, %", 0, false),
-                            new Column("busiest target I/O thread, %", 0, false)),
+                            new Column("Busiest thread (% of sync CPU)", 0, false),
+                            new Column("Busiest shard thread (%)", 0, false),
+                            new Column("Busiest source reader (%)", 0, false),
+                            new Column("Busiest target I/O thread (%)", 0, false)),
                     Map.of(copy.toString(), rounds)));
         }
     }
@@ -269,9 +269,9 @@ public final class CopyScale {
             results.compare(
                     "Full copy of strings",
                     List.of(
-                            new Column("seconds", 2, true),
-                            new Column("process CPU, s", 2, false),
-                            new Column("process peak memory, MB", 0, false)),
+                            new Column("Duration (s)", 2, true),
+                            new Column("Copying process CPU time (s)", 2, false),
+                            new Column("Copying process peak memory (MB)", 0, false)),
                     List.of(
                             new Scenario(lockstep, large.primary(), 10 * keys),
                             new Scenario(lockstep, small.primary(), keys),
@@ -315,9 +315,9 @@ public final class CopyScale {
                         "%,d SETs of %d bytes and %,d of 10 KB for each shard",
                         scaled(5_000), VALUE_BYTES, scaled(2_000)),
                 List.of(
-                        new Column("process peak memory, MB", 0, true),
-                        new Column("seconds to catch up", 1, false),
-                        new Column("new full copies", 0, false)),
+                        new Column("Copying process peak memory (MB)", 0, true),
+                        new Column("Catch-up time (s)", 1, false),
+                        new Column("New full copies", 0, false)),
                 rounds));
     }
 

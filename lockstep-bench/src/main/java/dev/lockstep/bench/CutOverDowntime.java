@@ -74,7 +74,7 @@ public final class CutOverDowntime {
                     source.serverVersion(),
                     options.number("--rate"),
                     options.number("--distance"));
-            out.println("| Keys | Method | Cut-overs | Median downtime, s | Longest, s |");
+            out.println("| Keys | Method | Cut-overs | Median downtime (s) | Longest downtime (s) |");
             out.println("|---|---|---|---|---|");
             CutOverDowntime bench = new CutOverDowntime(source, target, options);
             int keys = options.number("--keys");

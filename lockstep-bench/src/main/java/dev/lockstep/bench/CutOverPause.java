@@ -63,7 +63,9 @@ public final class CutOverPause {
             source.primary().command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
             out.printf(Locale.ROOT, "%s; %,d writes per second.%n%n", source.serverVersion(), options.number("--rate"));
             out.println(
-                    "| Keys | Cut-overs | Median pause, ms | Longest, ms | With `--compare-paused`: cut-overs | Median pause, ms | Ratio |");
+                    "| Keys | Cut-overs | Median pause (ms) | Longest pause (ms) |"
+                            + " Cut-overs with `--compare-paused` | Median pause with `--compare-paused` (ms) |"
+                            + " Ratio |");
             out.println("|---|---|---|---|---|---|---|");
             CutOverPause bench = new CutOverPause(source, target, options);
             int keys = options.number("--keys");

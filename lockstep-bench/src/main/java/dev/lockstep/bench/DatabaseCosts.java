@@ -38,9 +38,9 @@ public final class DatabaseCosts {
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("calls/s", 0, true),
-            new ResultTable.Column("p50, µs", 0, true),
-            new ResultTable.Column("requests to Redis", 2, false),
-            new ResultTable.Column("statements", 2, false));
+            new ResultTable.Column("p50 latency (µs)", 0, true),
+            new ResultTable.Column("Redis requests per call", 2, false),
+            new ResultTable.Column("SQL statements per call", 2, false));
 
     private enum Operation {
         HIT,

@@ -85,7 +85,7 @@ public final class DrillTotals {
         row("Refreshes", caches, "refreshes");
         row("Commits", caches, "commits");
         row(
-                "Hit rate with no fault active, % (median)",
+                "Median hit rate with no fault active (%)",
                 caches.values().stream().map(DrillTotals::hitRate).toList());
         appendRecoveryTimes(caches);
     }
@@ -118,7 +118,7 @@ public final class DrillTotals {
                                 .count()))
                         .toList());
         row(
-                "Recovery delay added by the cache, ms (max for a single fault)",
+                "Longest recovery delay added by the cache after a single fault (ms)",
                 lockstepCaches.keySet().stream()
                         .map(cache -> maxRecoveryDelay(faults, cache))
                         .toList());

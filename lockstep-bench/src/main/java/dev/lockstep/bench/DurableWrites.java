@@ -19,8 +19,8 @@ public final class DurableWrites {
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("writes/s", 0, true),
-            new ResultTable.Column("p50, µs", 0, false),
-            new ResultTable.Column("p99, µs", 0, false));
+            new ResultTable.Column("p50 latency (µs)", 0, false),
+            new ResultTable.Column("p99 latency (µs)", 0, false));
 
     private DurableWrites() {}
 

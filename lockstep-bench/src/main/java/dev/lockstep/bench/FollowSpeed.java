@@ -39,8 +39,8 @@ public final class FollowSpeed {
             new Options.Spec("--rows", "rows in the large update", 100_000, 100));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
-            new ResultTable.Column("median, ms", 2, true),
-            new ResultTable.Column("99%, ms", 1, true),
+            new ResultTable.Column("p50 latency (ms)", 2, true),
+            new ResultTable.Column("p99 latency (ms)", 1, true),
             new ResultTable.Column("rows/s", 0, true));
 
     /**

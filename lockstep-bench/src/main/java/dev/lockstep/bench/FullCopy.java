@@ -25,10 +25,10 @@ public final class FullCopy {
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("keys/s", 0, false),
-            new ResultTable.Column("seconds", 2, true),
-            new ResultTable.Column("process CPU, s", 2, false),
-            new ResultTable.Column("process peak memory, MB", 0, false),
-            new ResultTable.Column("target's CPU, s", 2, false));
+            new ResultTable.Column("Duration (s)", 2, true),
+            new ResultTable.Column("Copying process CPU time (s)", 2, false),
+            new ResultTable.Column("Copying process peak memory (MB)", 0, false),
+            new ResultTable.Column("Target CPU time (s)", 2, false));
 
     /** The most bookkeeping keys that a copy stores in a target that is not a cluster. */
     private static final int MAX_BOOKKEEPING_KEYS = 8;

@@ -26,8 +26,8 @@ public final class KeyByKey {
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("keys/s", 0, true),
-            new ResultTable.Column("source's CPU for the full copy, s", 2, true),
-            new ResultTable.Column("source's CPU under writes, %", 1, true));
+            new ResultTable.Column("Source CPU time for the full copy (s)", 2, true),
+            new ResultTable.Column("Source CPU under writes (%)", 1, true));
 
     private static final Duration TIMEOUT = Duration.ofMinutes(10);
 

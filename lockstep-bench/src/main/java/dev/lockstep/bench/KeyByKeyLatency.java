@@ -32,9 +32,9 @@ public final class KeyByKeyLatency {
             5, 10_000, 1, new Options.Spec("--rate", "commands per second; a third are writes", 1_500, 3));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
-            new ResultTable.Column("GET, 90%, µs", 0, true),
-            new ResultTable.Column("99%, µs", 0, false),
-            new ResultTable.Column("source's CPU, %", 1, false));
+            new ResultTable.Column("GET p90 latency (µs)", 0, true),
+            new ResultTable.Column("GET p99 latency (µs)", 0, false),
+            new ResultTable.Column("Source CPU (%)", 1, false));
 
     /** A member of the hot key whose score is the time of its latest write, so that the target shows its own lag. */
     private static final String TIMESTAMP_MEMBER = "clock";

@@ -21,10 +21,10 @@ public final class KeyTools {
             new Options.Spec("--keys", "total number of strings and hashes", 300_000, 1));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
-            new ResultTable.Column("seconds", 2, true),
-            new ResultTable.Column("client CPU, s", 2, true),
-            new ResultTable.Column("servers' CPU, s", 2, true),
-            new ResultTable.Column("commands per key", 1, false));
+            new ResultTable.Column("Duration (s)", 2, true),
+            new ResultTable.Column("Client CPU time (s)", 2, true),
+            new ResultTable.Column("Server CPU time (s)", 2, true),
+            new ResultTable.Column("Commands per key", 1, false));
 
     private static final int HEAP_MEGABYTES = 256;
 

@@ -21,7 +21,8 @@ record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
     String markdown() {
         List<double[]> lockstepRounds = rounds.values().iterator().next();
         StringBuilder text = new StringBuilder(format("| %,d calls/s |", perSecond))
-                .append(" median, µs | ratio | 99%, µs | ratio | 99.9%, µs | ratio |\n|---|---|---|---|---|---|---|\n");
+                .append(" p50 latency (µs) | Ratio | p99 latency (µs) | Ratio | p99.9 latency (µs) | Ratio |\n")
+                .append("|---|---|---|---|---|---|---|\n");
         StringBuilder behind = new StringBuilder();
         boolean first = true;
         for (Map.Entry<String, List<double[]>> client : rounds.entrySet()) {

@@ -31,7 +31,7 @@ public final class NearCacheHits {
     private static final int ENTRIES = 8192;
     private static final List<Options.Spec> OPTIONS = Options.roundSpecs(9, 1_000, 5);
     private static final List<ResultTable.Column> COLUMNS =
-            List.of(new ResultTable.Column("hits/s", 0, true), new ResultTable.Column("misses", 0, false));
+            List.of(new ResultTable.Column("hits/s", 0, true), new ResultTable.Column("Misses", 0, false));
     private static final Duration FILL_TIMEOUT = Duration.ofSeconds(30);
 
     private final String[] keys = new String[ENTRIES];

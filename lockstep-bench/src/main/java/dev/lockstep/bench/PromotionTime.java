@@ -41,7 +41,7 @@ public final class PromotionTime {
             out.printf(Locale.ROOT, "%s; medians of %d.%n%n", target.serverVersion(), options.number("--rounds"));
             out.printf(
                     Locale.ROOT,
-                    "| `sync` | %,d keys, s | %,d keys, s | Ratio |%n",
+                    "| `sync` | Promotion time with %,d keys (s) | Promotion time with %,d keys (s) | Ratio |%n",
                     FEW_KEYS,
                     options.number("--keys"));
             out.println("|---|---|---|---|");

@@ -27,10 +27,10 @@ public final class RestoreSpeed {
             new Options.Spec("--heap", "heap size of the restore process, in MB", 256, 32));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
-            new ResultTable.Column("seconds", 2, true),
-            new ResultTable.Column("Lockstep's CPU, s", 2, false),
-            new ResultTable.Column("Lockstep's peak memory, MB", 0, false),
-            new ResultTable.Column("server's CPU, s", 2, false));
+            new ResultTable.Column("Duration (s)", 2, true),
+            new ResultTable.Column("Lockstep CPU time (s)", 2, false),
+            new ResultTable.Column("Lockstep peak memory (MB)", 0, false),
+            new ResultTable.Column("Server CPU time (s)", 2, false));
 
     private static final int RATE = 50_000;
 

@@ -48,7 +48,7 @@ record ResultTable(String load, List<Column> columns, Map<String, List<double[]>
     String markdown() {
         StringBuilder text = new StringBuilder("| " + load + " |");
         for (Column column : columns) {
-            text.append(' ').append(column.name()).append(column.compared() ? " | ratio |" : " |");
+            text.append(' ').append(column.name()).append(column.compared() ? " | Ratio |" : " |");
         }
         long ratios = columns.stream().filter(Column::compared).count();
         text.append("\n|").append("---|".repeat(1 + columns.size() + (int) ratios));

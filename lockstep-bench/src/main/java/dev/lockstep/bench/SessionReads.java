@@ -20,7 +20,9 @@ public final class SessionReads {
 
     private static final int WRITE_EVERY = 10;
     private static final List<ResultTable.Column> COLUMNS =
-            List.of(new ResultTable.Column("ops/s", 0, true), new ResultTable.Column("primary's CPU, µs/op", 2, true));
+            List.of(
+                    new ResultTable.Column("ops/s", 0, true),
+                    new ResultTable.Column("Primary CPU time (µs/op)", 2, true));
 
     private SessionReads() {}
 

@@ -103,7 +103,7 @@ public final class SpringOperations {
                     SpringContender withLockstep = new SpringContender(true, properties(table.target, servers));
                     SpringContender withoutLockstep = new SpringContender(false, properties(table.target, servers))) {
                 out.println("| " + table.title
-                        + " | Lockstep, µs | Spring Data Redis, µs | Time ratio |\n|---|---|---|---|");
+                        + " | Lockstep time (µs) | Spring Data Redis time (µs) | Time ratio |\n|---|---|---|---|");
                 List<String> stillCompiling = new ArrayList<>();
                 for (SpringWorkload row : select(table.rows, options.number("--row"))) {
                     servers.flushAll();

@@ -28,13 +28,13 @@ public final class SyncLag {
             new Options.Spec("--heap", "heap size of the sync process, in MB", 256, 32));
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
-            new ResultTable.Column("writes/s applied", 0, false),
-            new ResultTable.Column("lag p50, ms", 1, false),
-            new ResultTable.Column("p99, ms", 1, false),
-            new ResultTable.Column("worst, ms", 0, false),
-            new ResultTable.Column("catch-up after last write, ms", 0, false),
-            new ResultTable.Column("server's CPU, %", 0, false),
-            new ResultTable.Column("sync CPU, %", 0, false));
+            new ResultTable.Column("Applied writes/s", 0, false),
+            new ResultTable.Column("p50 lag (ms)", 1, false),
+            new ResultTable.Column("p99 lag (ms)", 1, false),
+            new ResultTable.Column("Max lag (ms)", 0, false),
+            new ResultTable.Column("Catch-up time after last write (ms)", 0, false),
+            new ResultTable.Column("Receiving server CPU (%)", 0, false),
+            new ResultTable.Column("Sync CPU (%)", 0, false));
 
     private static final long TIMEOUT_NANOS = TimeUnit.MINUTES.toNanos(2);
 

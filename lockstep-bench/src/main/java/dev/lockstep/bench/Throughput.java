@@ -28,8 +28,8 @@ public final class Throughput {
 
     private static final List<ResultTable.Column> COLUMNS = List.of(
             new ResultTable.Column("ops/s", 0, true),
-            new ResultTable.Column("client CPU, µs/op", 1, false),
-            new ResultTable.Column("servers' CPU, µs/op", 1, false));
+            new ResultTable.Column("Client CPU time (µs/op)", 1, false),
+            new ResultTable.Column("Server CPU time (µs/op)", 1, false));
 
     private Throughput() {}
 

@@ -65,11 +65,11 @@ class DrillTotalsTest {
         assertThat(totals(databaseDrill(7_000) + databaseDrill(7_400)))
                 .contains(
                         "| Recoveries that missed the 2 s target | 1 |",
-                        "ms (max for a single fault) | 2,400 |",
+                        "after a single fault (ms) | 2,400 |",
                         "| Transactions rejected after the 2 s recovery target | 6 |",
                         "`stop-pod` 2.");
         assertThat(totals(databaseDrill(-1)))
-                .contains("missed the 2 s target | 1 |", "ms (max for a single fault) | not recovered |");
+                .contains("missed the 2 s target | 1 |", "after a single fault (ms) | not recovered |");
     }
 
     @Test

@@ -47,6 +47,6 @@ class ServerLoadIT {
                 "1");
 
         assertThat(text.toString(StandardCharsets.UTF_8))
-                .contains("| `INFO` calls per read | 0.", "Idle CPU time in ms/s, Sentinel | ");
+                .contains("| `INFO` calls per read | 0.", "Idle CPU time, Sentinel (ms/s) | ");
     }
 }

@@ -159,11 +159,8 @@ final class AvailabilityRules {
     private static FixText startOrForget(ObservedFacts facts, ShardServers shard) {
         // After the promotion of an empty replica, the former primary's files are the only copy.
         boolean primaryIsEmpty = shard.primary() != null && shard.primary().keys() == 0;
-        return FixText.of(Message.join(
-                        Separator.PERIOD,
-                        Message.of("doctor.replica-down.fix"),
-                        primaryIsEmpty ? Message.of("doctor.replica-down.empty-primary") : Message.EMPTY))
-                .add(SentinelRules.forgetReplicaFix(facts));
+        FixText fix = primaryIsEmpty ? FixText.of(Message.of("doctor.replica-down.empty-primary")) : new FixText();
+        return fix.add(Message.of("doctor.replica-down.fix")).add(SentinelRules.forgetReplicaFix(facts));
     }
 
     static Message describeUnreachable(Message server, boolean polled, @Nullable Message problem) {
@@ -218,7 +215,7 @@ final class AvailabilityRules {
                         new FixText()
                                 .add(Message.of("doctor.nothing-to-evict.fix"))
                                 .addOptIn(
-                                        WriteCheck.EVICTION_CAVEAT,
+                                        Message.of("doctor.nothing-to-evict.policy"),
                                         primary.configSetFix("maxmemory-policy", "allkeys-lru"))));
     }
 

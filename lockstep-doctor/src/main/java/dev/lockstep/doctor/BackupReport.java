@@ -167,7 +167,10 @@ public record BackupReport(
                             Message.of("doctor.backup.upload", folder, describeProgress(upload)),
                             Message.verbatim(Objects.requireNonNullElse(upload.failure, ""))),
                     Message.of("doctor.backup.upload.risk"),
-                    Message.of("doctor.backup.upload.fix")));
+                    Message.join(
+                            Separator.LINE,
+                            Message.of("doctor.backup.upload.fix"),
+                            Message.of("doctor.backup.upload.disable"))));
         }
         if (!content.damage.isEmpty()) {
             int others = content.damage.size() - 1;

@@ -65,15 +65,18 @@ final class ConsistencyRules {
                     .filter(successor -> logins.refusals().containsKey(successor.address()))
                     .forEach(successor -> reporter.error(
                             successor.where(),
-                            Message.of(
-                                    "doctor.passwords-differ",
-                                    successor.where(),
-                                    Message.join(
-                                            Separator.SEMICOLON,
-                                            logins.refusalMessages().getOrDefault(successor.address(), List.of()))),
+                            describeRefusals(shard, successor, logins),
                             Message.of("doctor.passwords-differ.risk"),
                             fix));
         }
+    }
+
+    private static Message describeRefusals(ShardServers shard, Server successor, Trials.Logins logins) {
+        Message refusals = Message.join(
+                Separator.SEMICOLON, logins.refusalMessages().getOrDefault(successor.address(), List.of()));
+        return successor.equals(shard.primary())
+                ? Message.of("doctor.passwords-differ", successor.where(), refusals)
+                : Message.of("doctor.passwords-differ.if-promoted", successor.where(), refusals);
     }
 
     private static FixText loginFix(ShardServers shard, List<Fix> fixes) {
@@ -83,17 +86,17 @@ final class ConsistencyRules {
                 .limit(1)
                 .flatMap(primary -> primary.usersAndModules().usersWithQuotes().stream())
                 .toList();
+        FixText usersWarning = fixes.stream().anyMatch(fix -> fix.kind() == Fix.Kind.USERS)
+                ? FixText.of(Message.of("doctor.passwords-differ.users"))
+                : new FixText();
         FixText fixText = new FixText();
-        if (fixes.stream().anyMatch(fix -> fix.kind() == Fix.Kind.USERS)) {
-            fixText.add(Message.of("doctor.passwords-differ.users"));
-        }
         for (Fix fix : fixes) {
             shard.all()
                     .filter(server -> server.address().equals(fix.node()))
                     .forEach(server -> fixText.add(
                             switch (fix.kind()) {
                                 case USERS -> server.withUserPersistStep(fix.line(), withQuotes);
-                                case SETTING -> server.withPersistStep(fix.line());
+                                case SETTING -> server.withPersistStep(fix.line(), PersistSteps.CREDENTIALS);
                                 case BY_HAND -> FixText.of(fix.lineMessage());
                             }));
         }
@@ -106,14 +109,17 @@ final class ConsistencyRules {
                 .filter(replica -> (replica.info().is("master_link_status", "down") || replica.isPrimary())
                         && (replica.keys() > 2 * primaryKeys || mayHaveDataMissingOnPrimary(replica, shard.primary())))
                 .findFirst()
-                .map(holder -> FixText.of(Message.of(
-                                "doctor.passwords-differ.back-up",
+                .map(holder -> FixText.of(Message.of("doctor.passwords-differ.back-up-first", holder.where()))
+                        .add(Message.of(
+                                "doctor.passwords-differ.key-counts",
                                 holder.where(),
                                 Server.formatKeys(holder.keys()),
                                 Server.formatKeys(primaryKeys)))
+                        .add(usersWarning)
                         .addOptIn(Message.of("doctor.passwords-differ.fix"), fixText))
-                .orElseGet(() ->
-                        FixText.of(Message.of("doctor.passwords-differ.fix")).add(fixText));
+                .orElseGet(() -> FixText.of(Message.of("doctor.passwords-differ.fix"))
+                        .add(usersWarning)
+                        .add(fixText));
     }
 
     private static boolean mayHaveDataMissingOnPrimary(Server replica, @Nullable Server primary) {

@@ -37,7 +37,8 @@ final class FailoverRules {
             Rule.ofConfig("renamed-commands", Set.of(COMMANDS), FailoverRules::renamedCommands),
             Rule.ofConfig("one-host", Set.of(), FailoverRules::oneHost));
 
-    private static final Message CHECK_ADDRESSES = Message.of("doctor.unrelated.fix");
+    private static final Message CHECK_ADDRESSES = Message.join(
+            Message.Separator.LINE, Message.of("doctor.unrelated.fix"), Message.of("doctor.unrelated.back-up"));
 
     private FailoverRules() {}
 
@@ -124,11 +125,10 @@ final class FailoverRules {
                             isUnrelatedSeed(facts, replica, primary)
                                     ? FixText.of(CHECK_ADDRESSES)
                                     : FixText.of(Message.of("doctor.foreign-replica.fix", primary.where()))
+                                            .add(PromotionCommands.translationWarning(facts))
                                             .addOptIn(
                                                     Message.of("doctor.foreign-replica.caveat", info.primary()),
-                                                    PromotionCommands.optInIfTranslated(
-                                                            facts,
-                                                            PromotionCommands.replicaOf(replica, primary.address())))
+                                                    PromotionCommands.replicaOf(replica, primary.address()))
                                             .add(PromotionCommands.PERSIST_ROLES_ADVICE));
                 }
             }
@@ -162,6 +162,8 @@ final class FailoverRules {
                                     : replica.settings().is("replica-priority", "0"));
             if (nonePromotable) {
                 Server first = shard.replicas().get(0);
+                String setting = cluster ? "cluster-replica-no-failover" : "replica-priority";
+                String value = cluster ? "no" : "100";
                 reporter.error(
                         shard.where(),
                         Message.of(
@@ -169,9 +171,8 @@ final class FailoverRules {
                                 shard.where().label(),
                                 cluster ? "cluster-replica-no-failover yes" : "replica-priority 0"),
                         Message.of("doctor.no-quorum.risk"),
-                        cluster
-                                ? first.summarizedConfigSetFix("cluster-replica-no-failover", "no")
-                                : first.summarizedConfigSetFix("replica-priority", "100"));
+                        FixText.of(Message.of("doctor.nobody-may-take-over.fix", setting, value))
+                                .add(first.configSetFix(setting, value)));
             }
         }
     }

@@ -78,9 +78,9 @@ final class FixText {
         return this;
     }
 
-    /** Adds the step that persists a server's changes. Of two steps for one server, the one that waits for the AOF wins. */
+    /** Adds the step that persists a server's changes. Two steps for one server are combined. */
     FixText persist(PersistSteps.PersistStep step) {
-        persistSteps.merge(step.server(), step, (first, second) -> second.waitsForAof() ? second : first);
+        persistSteps.merge(step.server().where(), step, PersistSteps.PersistStep::and);
         return this;
     }
 
@@ -89,7 +89,7 @@ final class FixText {
     }
 
     Message toMessage() {
-        return Stream.concat(lines.stream(), persistSteps.values().stream().map(PersistSteps.PersistStep::text))
+        return Stream.concat(lines.stream(), PersistSteps.lines(persistSteps.values()).stream())
                 .collect(Message.joining(Separator.LINE));
     }
 }

@@ -109,9 +109,8 @@ final class LossRules {
                                             + RedisCli.quoted(primary.address().host()) + " "
                                             + primary.address().port());
             FixText fix = FixText.of(Message.of("doctor.no-replica.fix"))
-                    .addOptIn(
-                            Message.of("doctor.no-replica.attach"),
-                            PromotionCommands.optInIfTranslated(facts, FixText.ofCommands(line)));
+                    .add(PromotionCommands.translationWarning(facts))
+                    .addOptIn(Message.of("doctor.no-replica.attach"), line);
             reporter.add(standalone ? Severity.NOTE : Severity.WARN, primary.where(), observed, impact, fix);
         }
     }

@@ -139,10 +139,13 @@ final class OutageFixes {
                 ? FixText.of(Message.of("doctor.outage.stalled", primary.where()))
                 : new FixText();
         fix.add(describeCandidate(best));
-        return failoverSentinel.isPresent()
-                ? fix.addOptIn(Message.of("doctor.outage.force"), failoverCommand(facts, failoverSentinel.get()))
-                : fix.addOptIn(
-                        Message.of("doctor.outage.promote", best.where()), promoteCommands(facts, best, replicas));
+        if (failoverSentinel.isPresent()) {
+            return fix.addOptIn(Message.of("doctor.outage.force"), failoverCommand(facts, failoverSentinel.get()));
+        }
+        if (!facts.isCluster()) {
+            fix.add(PromotionCommands.translationWarning(facts));
+        }
+        return fix.addOptIn(Message.of("doctor.outage.promote", best.where()), promoteCommands(facts, best, replicas));
     }
 
     private static Message describeCandidate(Server best) {
@@ -185,15 +188,14 @@ final class OutageFixes {
             return FixText.ofCommands(
                     best.cliCommand("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER")));
         }
-        String announcement = PromotionCommands.announceToSentinels(facts, best.address());
-        FixText lines = PromotionCommands.explainAnnouncement(announcement)
-                .add(best.withPersistStep(best.cliCommand("REPLICAOF NO ONE")))
-                .addCommands(announcement);
-        replicas.stream()
+        FixText repoint = replicas.stream()
                 .filter(other -> !other.equals(best))
-                .forEach(other -> lines.add(PromotionCommands.replicaOf(other, best.address())));
-        // If the URI translates addresses, the servers may not reach the addresses in these commands, so they are
-        // commented out.
-        return PromotionCommands.optInIfTranslated(facts, lines.add(PromotionCommands.PERSIST_ROLES_ADVICE));
+                .map(other -> PromotionCommands.replicaOf(other, best.address()))
+                .collect(FixText.joining());
+        String announcement = PromotionCommands.announceToSentinels(facts, best.address());
+        return best.withPersistStep(best.cliCommand("REPLICAOF NO ONE"), PersistSteps.ROLE)
+                .addOptIn(Message.of("doctor.roles.announce"), announcement)
+                .addOptIn(Message.of("doctor.roles.repoint"), repoint)
+                .add(PromotionCommands.PERSIST_ROLES_ADVICE);
     }
 }

@@ -14,15 +14,16 @@ final class PromotionCommands {
 
     private PromotionCommands() {}
 
-    /** Comments the commands out if the URI translates addresses, since the servers may not reach the addresses in them. */
-    static FixText optInIfTranslated(ObservedFacts facts, FixText lines) {
-        return !facts.isTranslated() ? lines : FixText.ofOptIn(Message.of("doctor.roles.translated"), lines);
+    /** Warns that the servers may not reach the addresses in the commands that follow. Empty unless the URI translates addresses. */
+    static FixText translationWarning(ObservedFacts facts) {
+        return facts.isTranslated() ? FixText.of(Message.of("doctor.roles.translated")) : new FixText();
     }
 
     /** The command that makes a server a replica, which replaces its data. */
     static FixText replicaOf(Server follower, NodeAddress primary) {
         return follower.withPersistStep(
-                follower.cliCommand("REPLICAOF " + RedisCli.quoted(primary.host()) + " " + primary.port()));
+                follower.cliCommand("REPLICAOF " + RedisCli.quoted(primary.host()) + " " + primary.port()),
+                PersistSteps.ROLE);
     }
 
     /**
@@ -48,11 +49,6 @@ final class PromotionCommands {
                         .limit(1)
                         .map(sender -> hello(facts, sender, receiver, primary, epoch)))
                 .collect(Collectors.joining("\n"));
-    }
-
-    /** Explains the commands of {@link #announceToSentinels}, if there are any. */
-    static FixText explainAnnouncement(String commands) {
-        return commands.isEmpty() ? new FixText() : FixText.of(Message.of("doctor.roles.announce"));
     }
 
     private static String hello(

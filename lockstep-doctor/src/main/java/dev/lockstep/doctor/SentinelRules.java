@@ -61,17 +61,19 @@ final class SentinelRules {
      */
     private static FixText missingSentinelsFix(ObservedFacts facts) {
         Electorate electorate = facts.electorate();
+        String resetCommands = resetCommands(facts);
         FixText fix = new FixText();
         if (electorate.silent() > 0) {
             fix.add(Message.of("doctor.sentinels.start", electorate.countMessage()));
+        } else if (electorate.replaced() > 0 && resetCommands.isEmpty()) {
+            fix.add(Message.of("doctor.sentinels.reset-later", electorate.countMessage()));
         } else if (electorate.replaced() > 0) {
             fix.add(Message.of("doctor.sentinels.reset", electorate.countMessage()));
         } else if (electorate.answering() > electorate.known()) {
-            fix.add(Message.of("doctor.sentinels.undiscovered"));
+            fix.add(undiscoveredFix());
         } else {
             fix.add(Message.of("doctor.sentinels.check", electorate.countMessage()));
         }
-        String resetCommands = resetCommands(facts);
         if (resetCommands.isEmpty()) {
             return fix.add(Message.of("doctor.sentinels.no-reset"));
         }
@@ -81,11 +83,16 @@ final class SentinelRules {
                 && facts.topology().shards().stream().flatMap(Shard::nodes).allMatch(Node::reachable)) {
             fix.add(electorate.cureMessage()).addCommands(resetCommands);
         } else if (electorate.replaced() > 0) {
-            fix.addOptIn(Message.of("doctor.sentinels.reset-forgets", electorate.cureMessage()), resetCommands);
+            fix.add(electorate.cureMessage()).addOptIn(Message.of("doctor.sentinels.reset-anyway"), resetCommands);
         } else if (electorate.silent() > 0) {
             fix.addOptIn(Message.of("doctor.sentinels.replace"), resetCommands);
         }
         return fix;
+    }
+
+    private static FixText undiscoveredFix() {
+        return FixText.of(Message.of("doctor.sentinels.undiscovered"))
+                .add(Message.of("doctor.sentinels.undiscovered.details"));
     }
 
     /** The fix that makes the sentinels forget a removed replica, which they would otherwise list forever. Empty without sentinels. */
@@ -249,7 +256,7 @@ final class SentinelRules {
                     Location.SENTINELS,
                     Message.of("doctor.few-sentinels.known", running, known),
                     Message.of("doctor.few-sentinels.known.risk"),
-                    Message.of("doctor.sentinels.undiscovered"));
+                    undiscoveredFix());
         }
     }
 

@@ -165,8 +165,8 @@ record Server(
         // which skips the wait.
         return name.equals(RecommendedSettings.APPENDONLY)
                 ? FixText.ofCommands(cliCommand("-e " + command) + " && " + PersistSteps.waitForAofCommand(this))
-                        .persist(PersistSteps.forServer(this, true))
-                : withPersistStep(cliCommand(command));
+                        .persist(PersistSteps.forServer(this, PersistSteps.setting(name, value), true))
+                : withPersistStep(cliCommand(command), PersistSteps.setting(name, value));
     }
 
     /** As {@link #configSetFix}, after a summary. */
@@ -174,9 +174,13 @@ record Server(
         return FixText.of(Message.of("doctor.fix.set", name, value)).add(configSetFix(name, value));
     }
 
-    /** A fix with this command line, and the instructions that make the change survive a restart. */
-    FixText withPersistStep(String change) {
-        return FixText.ofCommands(change).persist(PersistSteps.forServer(this, false));
+    /**
+     * A fix with this command line, and the instructions that make the change survive a restart.
+     *
+     * @param persisted what the server's configuration must contain for that
+     */
+    FixText withPersistStep(String change, Message persisted) {
+        return FixText.ofCommands(change).persist(PersistSteps.forServer(this, persisted, false));
     }
 
     boolean storesUsersInConfigFile() {
@@ -194,7 +198,7 @@ record Server(
                     Message.of("doctor.users.quotes", where(), ShellText.oneLine(String.join(", ", withQuotes))));
         }
         return settings.text("aclfile").isEmpty()
-                ? withPersistStep(change)
+                ? withPersistStep(change, PersistSteps.USERS)
                 : FixText.ofCommands(change + " && " + cliCommand("ACL SAVE"));
     }
 

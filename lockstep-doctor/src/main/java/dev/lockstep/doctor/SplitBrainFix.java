@@ -24,7 +24,8 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
             if (primaries.stream().allMatch(other -> other.equals(winner) || hasNothingBeyond(other, winner))) {
                 return new FixText()
                         .add(Message.of("doctor.split-brain.winner", winner.where(), describeKeys(winner)))
-                        .addOptIn(Message.of("doctor.split-brain.demote"), makePrimary(winner))
+                        .add(PromotionCommands.translationWarning(facts))
+                        .addOptIn(Message.of("doctor.split-brain.demote", winner.where()), makePrimary(winner))
                         .add(PromotionCommands.PERSIST_ROLES_ADVICE);
             }
         }
@@ -68,6 +69,7 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
             String file = source.address().toString().replaceAll("[^\\w.-]", "-") + "-$(date +%s).rdb";
             fix.addCommands(source.cliCommand("--rdb " + file));
         }
+        fix.add(PromotionCommands.translationWarning(facts));
         for (Server winner : withData) {
             Message lost = withData.stream()
                     .filter(other -> !other.equals(winner))
@@ -83,11 +85,15 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
     /** Updates the sentinels first, or they would make the chosen server a replica of the primary that they still name. */
     private FixText makePrimary(Server winner) {
         String announcement = PromotionCommands.announceToSentinels(facts, winner.address());
-        FixText lines = PromotionCommands.explainAnnouncement(announcement).addCommands(announcement);
-        primaries.stream()
+        FixText demote = primaries.stream()
                 .filter(other -> !other.equals(winner))
-                .forEach(other -> lines.add(PromotionCommands.replicaOf(other, winner.address())));
-        return PromotionCommands.optInIfTranslated(facts, lines);
+                .map(other -> PromotionCommands.replicaOf(other, winner.address()))
+                .collect(FixText.joining());
+        return announcement.isEmpty()
+                ? demote
+                : new FixText()
+                        .addOptIn(Message.of("doctor.split-brain.announce", winner.where()), announcement)
+                        .addOptIn(Message.of("doctor.split-brain.then-demote"), demote);
     }
 
     private static Message describeKeys(Server server) {

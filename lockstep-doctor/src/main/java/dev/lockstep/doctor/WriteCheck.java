@@ -18,7 +18,6 @@ import java.util.stream.Stream;
 record WriteCheck(Server server, RecommendedSettings recommended) {
 
     static final Message LOADING_FIX = Message.of("doctor.loading.fix");
-    static final Message EVICTION_CAVEAT = Message.of("doctor.memory.evict");
 
     private static final String STOP_WRITES_SETTING = "stop-writes-on-bgsave-error";
     private static final String SAVE_SETTING = "save";
@@ -156,6 +155,6 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
     FixText memoryFix() {
         return FixText.of(Message.of("doctor.memory.fix"))
                 .add(recommended.maxMemoryFix())
-                .addOptIn(EVICTION_CAVEAT, server.configSetFix("maxmemory-policy", "allkeys-lru"));
+                .addOptIn(Message.of("doctor.memory.evict"), server.configSetFix("maxmemory-policy", "allkeys-lru"));
     }
 }

@@ -58,7 +58,7 @@ class LoginsIT {
             primary.restartEmpty();
 
             assertThat(Patient.awaitFinding(group.uri(), "passwords-differ").cure())
-                    .contains("It has 1 key and the primary has 0 keys", "\n# eval redis-cli")
+                    .contains(replica.port() + " has 1 key and the primary has 0 keys", "\n# eval redis-cli")
                     .doesNotContain("\nredis-cli");
         }
     }

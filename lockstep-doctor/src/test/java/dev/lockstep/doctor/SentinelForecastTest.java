@@ -129,7 +129,8 @@ class SentinelForecastTest {
                         .cure("nobody-may-take-over")
                         .lines())
                 .contains("# " + command)
-                .anyMatch(line -> line.startsWith("Set replica-priority to 100. The primary is considered down"))
+                .anyMatch(line -> line.startsWith(
+                        "Set replica-priority to 100 on at least one replica. Warning: a primary is considered down"))
                 .noneMatch(ShellText::isCommand);
     }
 
@@ -186,7 +187,7 @@ class SentinelForecastTest {
         assertThat(after.cure("replica-down").lines().findFirst())
                 .get()
                 .asString()
-                .contains("back up the replica's data files first");
+                .contains("Back up the replica's data files before you start it");
     }
 
     @Test
