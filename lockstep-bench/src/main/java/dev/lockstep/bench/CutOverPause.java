@@ -62,10 +62,9 @@ public final class CutOverPause {
                 LocalDeployment target = new Servers(options.number("--shards"), 0).start()) {
             source.primary().command("CONFIG", "SET", "repl-diskless-sync-delay", "0");
             out.printf(Locale.ROOT, "%s; %,d writes per second.%n%n", source.serverVersion(), options.number("--rate"));
-            out.println(
-                    "| Keys | Cut-overs | Median pause (ms) | Longest pause (ms) |"
-                            + " Cut-overs with `--compare-paused` | Median pause with `--compare-paused` (ms) |"
-                            + " Ratio |");
+            out.println("| Keys | Cut-overs | Median pause (ms) | Longest pause (ms) |"
+                    + " Cut-overs with `--compare-paused` | Median pause with `--compare-paused` (ms) |"
+                    + " Ratio |");
             out.println("|---|---|---|---|---|---|---|");
             CutOverPause bench = new CutOverPause(source, target, options);
             int keys = options.number("--keys");

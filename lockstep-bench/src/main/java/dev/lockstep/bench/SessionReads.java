@@ -19,10 +19,8 @@ import java.util.List;
 public final class SessionReads {
 
     private static final int WRITE_EVERY = 10;
-    private static final List<ResultTable.Column> COLUMNS =
-            List.of(
-                    new ResultTable.Column("ops/s", 0, true),
-                    new ResultTable.Column("Primary CPU time (µs/op)", 2, true));
+    private static final List<ResultTable.Column> COLUMNS = List.of(
+            new ResultTable.Column("ops/s", 0, true), new ResultTable.Column("Primary CPU time (µs/op)", 2, true));
 
     private SessionReads() {}
 

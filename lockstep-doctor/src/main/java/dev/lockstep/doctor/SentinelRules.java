@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.stream.Collectors;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
@@ -173,7 +174,8 @@ final class SentinelRules {
         facts.sentinels().stream()
                 .filter(sentinel ->
                         sentinel.view().reachable() && sentinel.view().flags().contains("_down"))
-                .forEach(sentinel -> reporter.warn(
+                .forEach(sentinel -> reporter.add(
+                        rejectsRunningPrimary(facts, sentinel) ? Severity.ERROR : Severity.WARN,
                         sentinel.where(),
                         Message.of(
                                 "doctor.sentinel-doubts",
@@ -182,7 +184,17 @@ final class SentinelRules {
                         sentinel.view().flags().contains("o_down")
                                 ? Message.of("doctor.sentinel-doubts.agreed.risk")
                                 : Message.of("doctor.sentinel-doubts.risk"),
-                        Message.of("doctor.sentinel-doubts.fix")));
+                        FixText.of(Message.of("doctor.sentinel-doubts.fix"))));
+    }
+
+    /** Whether a quorum has long flagged a primary that this process reaches. Clients then find no primary, and no failover succeeds. */
+    private static boolean rejectsRunningPrimary(ObservedFacts facts, Sentinel sentinel) {
+        return sentinel.masterFields().number("o-down-time", 0) > FailoverForecast.OVERDUE_MILLIS
+                && facts.shards().stream()
+                        .map(ShardServers::primary)
+                        .anyMatch(primary -> primary != null
+                                && primary.node().reachable()
+                                && primary.address().equals(sentinel.namedPrimary()));
     }
 
     /** Finds the old ids of sentinels that restarted with a new id. An old id cannot be brought back. */
@@ -272,25 +284,40 @@ final class SentinelRules {
                         Location.SENTINELS,
                         Message.of("doctor.sentinel-settings-differ", ConsistencyRules.describeValues(name, different)),
                         Message.of("doctor.sentinel-settings-differ.risk"),
-                        FixText.of(Message.of("doctor.sentinel-settings-differ.fix", name, recommended))
-                                .addCommands(facts.sentinels().stream()
-                                        .filter(sentinel ->
-                                                !sentinel.masterFields().is(name, recommended))
-                                        .map(sentinel -> sentinel.setCommand(name, recommended))
-                                        .collect(Collectors.joining("\n"))));
+                        alignmentFix(facts, name, recommended));
             }
         }
     }
 
-    /** The sentinels' median value, unless that is itself unsafe. Shared by two rules, so that their fixes agree. */
+    /** The commands run unasked only if a majority of all sentinels already has the value, so that a typo does not spread. */
+    private static FixText alignmentFix(ObservedFacts facts, String name, String value) {
+        List<Sentinel> deviating = facts.sentinels().stream()
+                .filter(sentinel -> !sentinel.masterFields().is(name, value))
+                .toList();
+        String commands = deviating.stream()
+                .map(sentinel -> sentinel.setCommand(name, value))
+                .collect(Collectors.joining("\n"));
+        FixText fix = FixText.of(Message.of("doctor.sentinel-settings-differ.fix", name, value));
+        return 2 * (facts.sentinels().size() - deviating.size())
+                        > facts.electorate().known()
+                ? fix.addCommands(commands)
+                : fix.addOptIn(Message.of("doctor.sentinel-settings-differ.caveat"), commands);
+    }
+
+    /** The median of the sentinels' safe values, or else a safe default. Shared by two rules, so that their fixes agree. */
     private static String recommendedValue(ObservedFacts facts, String name) {
+        long majority = facts.electorate().known() / 2 + 1;
         long[] values = facts.sentinels().stream()
                 .mapToLong(sentinel -> sentinel.masterFields().number(name, 0))
+                .filter(value ->
+                        !name.equals(DOWN_AFTER) || (value > SLOW_TO_CONNECT_MILLIS && value <= MAX_DOWN_AFTER_MILLIS))
                 .sorted()
                 .toArray();
-        long median = values[(values.length - 1) / 2]; // the lower median, which favours a failover
-        boolean unfit = name.equals(DOWN_AFTER) && (median > MAX_DOWN_AFTER_MILLIS || median <= SLOW_TO_CONNECT_MILLIS);
-        return Long.toString(unfit ? RECOMMENDED_DOWN_AFTER_MILLIS : median);
+        if (name.equals("quorum") && LongStream.of(values).anyMatch(value -> value == majority)) {
+            return Long.toString(majority);
+        }
+        // The lower median favours a failover.
+        return Long.toString(values.length == 0 ? RECOMMENDED_DOWN_AFTER_MILLIS : values[(values.length - 1) / 2]);
     }
 
     private static void downAfter(ObservedFacts facts, Reporter reporter) {

@@ -57,7 +57,8 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
         FixText fix = FixText.of(
                 facts.sentinels().isEmpty()
                         ? Message.of("doctor.split-brain.choose")
-                        : Message.of("doctor.split-brain.sentinels", primaries.get(0).where()));
+                        : Message.of(
+                                "doctor.split-brain.sentinels", primaries.get(0).where()));
         List<Server> withData =
                 primaries.stream().filter(server -> server.keys() > 0).toList();
         // The first server stays the primary, and the sentinels may demote the others at any moment. So these are saved

@@ -92,7 +92,7 @@ class DecisionsIT extends InEachSetUp {
 
             assertThat(cure)
                     .containsSubsequence("To keep 127.0.0.1:" + primary.port(), "To keep 127.0.0.1:" + rival.port());
-            assertThat(cure).contains("and discard 2 keys on", "and discard 1 key on");
+            assertThat(cure).contains("back it up now", "and discard 2 keys on", "and discard 1 key on");
             assertThat(Stream.of(primary, rival).map(server -> server.command("DBSIZE")))
                     .containsExactly(1L, 2L);
             try (Stream<Path> files = Files.list(folder)) {

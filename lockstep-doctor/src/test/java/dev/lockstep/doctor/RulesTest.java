@@ -86,6 +86,30 @@ class RulesTest {
     }
 
     @Test
+    void a_typo_on_one_of_two_reachable_sentinels_does_not_spread() {
+        Given given = Given.group()
+                .replica(info(), settings())
+                .primary(info(), settings())
+                .sentinel("", "quorum", "1", "down-after-milliseconds", "500")
+                .sentinel("", "quorum", "2", "down-after-milliseconds", "30000");
+
+        assertThat(given.cure("sentinel-settings-differ"))
+                .startsWith("Set quorum to 2")
+                .contains("# redis-cli -h 10.0.0.9 -p 26379 SENTINEL SET mymaster quorum 2");
+        assertThat(given.cure("down-after")).startsWith("Set down-after-milliseconds to 30000");
+    }
+
+    @Test
+    void sentinels_that_keep_flagging_a_running_primary_are_an_error() {
+        for (String millis : List.of("2000", "60000")) {
+            Given given = Given.group().replica(info(), settings()).primary(info(), settings());
+            given.sentinel("", "10.0.0.1", "s_down,o_down,master", null, 2, "o-down-time", millis);
+
+            assertThat(given.findings()).contains((millis.equals("2000") ? "WARN" : "ERROR") + " sentinel-doubts");
+        }
+    }
+
+    @Test
     void buffers_are_held_against_what_is_written() {
         Fields small = settings(
                 "repl-backlog-size",
@@ -370,12 +394,18 @@ class RulesTest {
 
     @Test
     void a_cluster_that_stays_down_is_reported() {
-        Given given = Given.cluster().silentPrimary().shutOut().node(
-                "a 10.0.0.3:6379@16379 myself,slave b 0 0 1 connected",
-                "b 10.0.0.1:6379@16379 master,fail - 1 1 1 disconnected 0-16383");
+        Given given = Given.cluster()
+                .silentPrimary()
+                .shutOut()
+                .node(
+                        "a 10.0.0.3:6379@16379 myself,slave b 0 0 1 connected",
+                        "b 10.0.0.1:6379@16379 master,fail - 1 1 1 disconnected 0-16383");
 
         assertThat(given.cure("no-primary")).startsWith("Automatic failover is not possible");
-        assertThat(given.found()).filteredOn(finding -> finding.code().equals("cluster-down")).singleElement().matches(finding -> !finding.awaitsFailover());
+        assertThat(given.found())
+                .filteredOn(finding -> finding.code().equals("cluster-down"))
+                .singleElement()
+                .matches(finding -> !finding.awaitsFailover());
     }
 
     @Test

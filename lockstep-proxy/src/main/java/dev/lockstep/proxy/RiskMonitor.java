@@ -85,9 +85,7 @@ final class RiskMonitor {
             case REPLICA -> unreachableReplica(shard);
             case SENTINELS -> {
                 String problem = sentinelProblem(watcher.sentinels());
-                yield problem == null
-                        ? null
-                        : problem + ". Failover may be impossible until this is resolved";
+                yield problem == null ? null : problem + ". Failover may be impossible until this is resolved";
             }
             case ISOLATION -> isolation();
             case CERTIFICATE -> certFileWarning != null ? certFileWarning : firstChecked(risk);

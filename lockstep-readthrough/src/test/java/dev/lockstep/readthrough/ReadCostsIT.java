@@ -72,7 +72,7 @@ class ReadCostsIT {
         await().until(() -> reports.get(1) == 1
                 && pod.log.lines().stream()
                         .anyMatch(line ->
-                                line.matches("A value of the cache 'endless' took .* longestLoad is 100 ms.*")));
+                                line.matches("A value for the cache 'endless' took .* longestLoad is 100 ms.*")));
 
         try (Lookup<Integer> next = reports.lookUp(1)) {
             assertThat(next.mayFill()).isFalse();

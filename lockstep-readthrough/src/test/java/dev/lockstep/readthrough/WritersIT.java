@@ -161,8 +161,8 @@ class WritersIT {
         if (database.kind == Dialect.POSTGRESQL) {
             prices.changing(transaction, 1);
             assertThat(pod.log.lines())
-                    .anyMatch(line ->
-                            line.contains("the cache 'mistaken' ran in a transaction that has not written anything"));
+                    .anyMatch(line -> line.contains(
+                            "the cache 'mistaken' was evicted in a transaction that has not written anything"));
         }
     }
 

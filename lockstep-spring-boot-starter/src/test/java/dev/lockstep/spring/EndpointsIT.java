@@ -204,9 +204,8 @@ class EndpointsIT {
                                 () -> shop.health()
                                         .getDetails()
                                         .toString()
-                                        .contains(
-                                                "0 of 0 replicas reachable, plus 2 in sync but unreachable from"
-                                                        + " this process"));
+                                        .contains("0 of 0 replicas reachable, plus 2 in sync but unreachable from"
+                                                + " this process"));
                     });
         }
     }

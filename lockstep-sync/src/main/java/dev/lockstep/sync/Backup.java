@@ -183,8 +183,8 @@ public final class Backup {
         } catch (OperatorNeededException e) {
             throw e.toApiException();
         } catch (IOException e) {
-            throw new SyncException("Cannot unpin '" + name + "' in the backup " + folder + ": "
-                    + BackupArchive.describeFailure(e), e);
+            throw new SyncException(
+                    "Cannot unpin '" + name + "' in the backup " + folder + ": " + BackupArchive.describeFailure(e), e);
         }
     }
 

@@ -1,21 +1,21 @@
 package dev.lockstep.topology;
-import static org.awaitility.Awaitility.await;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
-import java.nio.charset.StandardCharsets;
-import java.net.Socket;
-import java.io.IOException;
 
 import static dev.lockstep.topology.Watched.at;
 import static dev.lockstep.topology.Watched.until;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import io.lettuce.core.resource.ClientResources;
+import java.io.IOException;
+import java.net.Socket;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
@@ -108,7 +108,8 @@ class SentinelSwitchoverIT {
         try (Socket worker = new Socket(primary.host(), primary.port())) {
             worker.setSoTimeout(60_000);
             worker.getOutputStream().write("AUTH data-secret\r\nBRPOP jobs 0\r\n".getBytes(StandardCharsets.US_ASCII));
-            await().until(() -> String.valueOf(primary.command("CLIENT", "LIST")).contains("cmd=brpop"));
+            await().until(() ->
+                    String.valueOf(primary.command("CLIENT", "LIST")).contains("cmd=brpop"));
             assumeTrue(String.valueOf(primary.command("CLIENT", "LIST")).contains(" resp="), "needs Redis 7.0");
 
             assertThat(switchTo(null).remarks()).isEmpty();

@@ -1,6 +1,6 @@
 package dev.lockstep.cli.operate;
-import static dev.lockstep.topology.ShellText.GUTTER;
 
+import static dev.lockstep.topology.ShellText.GUTTER;
 import static org.jline.utils.AttributedStyle.BOLD;
 import static org.jline.utils.AttributedStyle.DEFAULT;
 
@@ -66,12 +66,10 @@ final class DoctorSummary {
                 && findings.stream().noneMatch(finding -> finding.code().equals("no-primary"))) {
             blankLine().text("", "NOTE: " + DoctorText.FAILOVER_FINISHING);
         }
-        addGrouped(findings.stream()
-                .filter(finding -> finding.severity() != Severity.NOTE)
-                .toList());
-        addNotes(findings.stream()
-                .filter(finding -> finding.severity() == Severity.NOTE)
-                .toList());
+        List<Finding> errors = withSeverity(findings, Severity.ERROR);
+        addGrouped(errors);
+        addWarnings(withSeverity(findings, Severity.WARN), !errors.isEmpty());
+        addNotes(withSeverity(findings, Severity.NOTE));
         addNotChecked(report.notChecked());
         Promises.describe(report.unkeptPromises()).forEach(text -> blankLine().text("", text));
         return this;
@@ -122,6 +120,30 @@ final class DoctorSummary {
             lines.add(new AttributedString(GUTTER + INDENT + INDENT + ShellText.oneLine(command)));
         } else {
             text(INDENT, line);
+        }
+    }
+
+    private static List<Finding> withSeverity(List<Finding> findings, Severity severity) {
+        return findings.stream()
+                .filter(finding -> finding.severity() == severity)
+                .toList();
+    }
+
+    /** Warnings lose their risk and fix if they would push errors off the screen. */
+    private void addWarnings(List<Finding> warnings, boolean belowErrors) {
+        int before = lines.size();
+        addGrouped(warnings);
+        if (belowErrors && !warnings.isEmpty() && lines.size() > MAX_LINES) {
+            lines.subList(before, lines.size()).clear();
+            blankLine();
+            warnings.stream()
+                    .collect(Collectors.groupingBy(Finding::code, LinkedHashMap::new, Collectors.toList()))
+                    .forEach((code, same) -> paragraph(
+                            "",
+                            "WARN " + code,
+                            DoctorText.style(Severity.WARN),
+                            ": " + same.get(0).seen()
+                                    + (same.size() == 1 ? "" : " (and " + (same.size() - 1) + " more)")));
         }
     }
 

@@ -121,7 +121,7 @@ class CachesIT {
         shop("lockstep.near-cache.shopgoods.entries=10").run(application -> {
             CacheManager caches = application.getBean(CacheManager.class);
             caches.getCache("shop:goods").get("apple");
-            assertThat(output).containsOnlyOnce("lockstep.near-cache.shopgoods: the cache 'shop:goods' is not matched");
+            assertThat(output).containsOnlyOnce("lockstep.near-cache.shopgoods: the cache 'shop:goods' does not match");
             caches.getCache("shop:goods").get("apple");
             assertThat(output).containsOnlyOnce("use lockstep.near-cache.[shop\\:goods]");
         });

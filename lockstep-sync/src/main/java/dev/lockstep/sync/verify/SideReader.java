@@ -317,9 +317,8 @@ final class SideReader {
         String advice = ErrorCode.of(refusal) == ErrorCode.NOPERM
                 ? "; grant the user +" + commandName + " and the permission to read all keys (~*)"
                 : "";
-        throw new SyncException(
-                "Cannot read the " + side + ": " + address + " rejected " + commandName + " (" + refusal + ")"
-                        + advice);
+        throw new SyncException("Cannot read the " + side + ": " + address + " rejected " + commandName + " (" + refusal
+                + ")" + advice);
     }
 
     /** Whether the key's type or content changed during the reading. */

@@ -158,8 +158,8 @@ final class CopyCutOver {
                     case DIFFERENT -> "because the target differs from the source";
                     case UNSETTLED -> "because verification of the target was inconclusive";
                 };
-                violations.add("the cut-over failed " + outcome
-                        + (keys.isEmpty() ? "" : "; " + String.join("; ", keys)));
+                violations.add(
+                        "the cut-over failed " + outcome + (keys.isEmpty() ? "" : "; " + String.join("; ", keys)));
             }
             return result;
         } catch (ExecutionException e) {

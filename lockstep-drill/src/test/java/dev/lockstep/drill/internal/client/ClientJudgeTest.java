@@ -65,9 +65,8 @@ class ClientJudgeTest {
 
         assertThat(verdict.kind()).isEqualTo(Verdict.Kind.UNKNOWN);
         assertThat(verdict.reasons())
-                .containsExactly(
-                        "Too few calls to the affected shard during the fault"
-                                + " \"node-2: killed, restarted later\" (0 of the required 100)");
+                .containsExactly("Too few calls to the affected shard during the fault"
+                        + " \"node-2: killed, restarted later\" (0 of the required 100)");
     }
 
     @Test

@@ -203,8 +203,7 @@ public final class FollowedCache {
         String reason = switch (cause) {
             case TABLE -> "a row changed in " + detail;
             case TRUNCATE -> detail.startsWith("TRUNCATE ") ? detail : "the table " + detail + " was truncated";
-            case CASCADE ->
-                "a change to " + detail + " may have affected cached rows through a cascading foreign key";
+            case CASCADE -> "a change to " + detail + " may have affected cached rows through a cascading foreign key";
             default -> detail;
         };
         lastClear = cause.label() + " (" + reason + ")";

@@ -137,12 +137,13 @@ public final class FollowerSupervisor {
 
     /** Checks that the change log is readable, that it belongs to the cache's database, and that Redis permits a follower's commands. */
     private void checkSetUp(FollowedCache cache) throws SQLException {
-        String errorPrefix = "The cache '" + cache.name() + "' cannot follow the database change log"
+        String subject = cache.isAuto() ? "The caches with follow=auto" : "The cache '" + cache.name() + "'";
+        String errorPrefix = subject + " cannot follow the database change log"
                 + (cache.isAuto() && !cache.rules.isEmpty() ? " for the tables listed in " + SettingNames.TABLES : "")
                 + ". ";
         try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules), null)) {
-            ChangeLog.CheckResult checked = probeLog.check(
-                    warning -> log.warn("The cache '{}' may have a low hit rate. {}", cache.name(), warning));
+            ChangeLog.CheckResult checked =
+                    probeLog.check(warning -> log.warn("{} may have a low hit rate. {}", subject, warning));
             // The gate is the caches' state row. Reading it updates primaryServer(), the database server that the
             // caches use.
             dependencies.gate().readFresh();

@@ -80,8 +80,7 @@ final class BinlogConnection {
     }
 
     private static SQLException describeFailure(MysqlHost host, Throwable cause) {
-        String message = "The change log follower cannot open the binlog at " + host + ": "
-                + reasonOf(cause);
+        String message = "The change log follower cannot open the binlog at " + host + ": " + reasonOf(cause);
         if (cause instanceof SSLException) {
             return new SQLInvalidAuthorizationSpecException(
                     message + ". Check the trust store or serverSslCert setting in the URL or the DataSource",

@@ -126,8 +126,8 @@ final class BinlogDecoder extends EventDeserializer {
                     isDisconnect
                             ? cause
                             : new LogGapException(
-                                    ClearCause.NO_KEYS, "the binlog contains an unreadable event ("
-                                            + reasonOf(cause) + ")"));
+                                    ClearCause.NO_KEYS,
+                                    "the binlog contains an unreadable event (" + reasonOf(cause) + ")"));
         } catch (IOException e) {
             onFailure.accept(e);
         }

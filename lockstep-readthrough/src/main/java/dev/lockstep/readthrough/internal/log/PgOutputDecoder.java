@@ -82,8 +82,9 @@ final class PgOutputDecoder {
                 buffer.addClear(
                         dependency.cache(),
                         ClearCause.NO_KEYS,
-                        "the WAL stream is missing " + (dependency.columns().size() == 1 ? "the column " : "one of"
-                                + " the columns ") + String.join(", ", dependency.columns()) + " of "
+                        "the WAL stream is missing "
+                                + (dependency.columns().size() == 1 ? "the column " : "one of" + " the columns ")
+                                + String.join(", ", dependency.columns()) + " of "
                                 + dependency.table());
             }
         }

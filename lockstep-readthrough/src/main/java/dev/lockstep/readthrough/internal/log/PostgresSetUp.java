@@ -76,8 +76,8 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
         if (!role.isTrue(2)) {
             problems.add(
                     "The user " + role.text(0) + " is not allowed to read the change log ("
-                            + SetUpProblems.describe(failure.getCause() instanceof SQLException reply ? reply
-                            : failure) + ")",
+                            + SetUpProblems.describe(failure.getCause() instanceof SQLException reply ? reply : failure)
+                            + ")",
                     grantReplicationSql(role));
         } else if (!TOO_MANY_CONNECTIONS.equals(failure.getSQLState())) { // as when many pods start at once
             problems.add(SetUpProblems.describe(failure)

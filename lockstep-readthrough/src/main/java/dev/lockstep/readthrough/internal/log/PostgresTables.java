@@ -125,8 +125,12 @@ record PostgresTables(
             List<Table> tree = tables.tree(rule);
             if (tree.isEmpty()) {
                 result.problemsOf(rule)
-                        .add(rule, "matches no table" + (rule.schema() == null ? " in the search path ("
-                                + String.join(", ", schemas) + ")" : ""));
+                        .add(
+                                rule,
+                                "matches no table"
+                                        + (rule.schema() == null
+                                                ? " in the search path (" + String.join(", ", schemas) + ")"
+                                                : ""));
                 return;
             }
             Map<String, List<Column>> keyColumnsByOid = findKeyColumns(rule, tree);

@@ -67,8 +67,8 @@ record ServerCertificateCheck(
             names.add(commonName);
         }
         throw new CertificateException("The database server's certificate does not match the URL's host, " + host
-                + ". The certificate " + (names.isEmpty() ? "contains no host name" : "is for "
-                + String.join(", ", names)));
+                + ". The certificate "
+                + (names.isEmpty() ? "contains no host name" : "is for " + String.join(", ", names)));
     }
 
     private static @Nullable String commonName(X509Certificate certificate) throws CertificateException {

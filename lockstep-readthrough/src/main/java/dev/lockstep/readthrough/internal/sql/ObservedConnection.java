@@ -74,9 +74,8 @@ final class ObservedConnection implements InvocationHandler {
         switch (method.getName()) {
             case "setCatalog", "setSchema" -> logs.forEach(StatementLog::forgetSearchPaths);
             case "unwrap" ->
-                logs.forEach(log -> log.markIncomplete(
-                        "called unwrap() on its JDBC connection, which" + " hides its queries from Lockstep. Run"
-                                + " the queries without unwrapping the connection"));
+                logs.forEach(log -> log.markIncomplete("called unwrap() on its JDBC connection, which"
+                        + " hides its queries from Lockstep. Run" + " the queries without unwrapping the connection"));
             default -> {}
         }
         Object result = forward(proxy, connection, method, arguments);

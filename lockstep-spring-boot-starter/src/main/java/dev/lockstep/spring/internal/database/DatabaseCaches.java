@@ -413,7 +413,9 @@ public final class DatabaseCaches
             group.opener.get();
             return true;
         } catch (DataAccessResourceFailureException e) {
-            log.warn("{}. Retrying on the next call", String.valueOf(e.getMessage()).replaceFirst("\\.$", ""));
+            log.warn(
+                    "{}. Retrying on the next call",
+                    String.valueOf(e.getMessage()).replaceFirst("\\.$", ""));
             return false;
         }
     }

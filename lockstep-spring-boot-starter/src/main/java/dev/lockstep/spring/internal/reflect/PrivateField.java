@@ -103,9 +103,8 @@ public enum PrivateField {
     public Field require() {
         Field found = find();
         if (found == null) {
-            throw new IllegalStateException(
-                    "this version of Spring is not supported (missing field " + shortName() + "). Upgrade Lockstep,"
-                            + " or downgrade Spring");
+            throw new IllegalStateException("this version of Spring is not supported (missing field " + shortName()
+                    + "). Upgrade Lockstep," + " or downgrade Spring");
         }
         return found;
     }

@@ -64,7 +64,8 @@ public final class AofFolderWriter {
         }
         return new OperatorNeededException(
                 "Cannot write to " + destination + ": " + BackupArchive.describeFailure(cause) + ". Choose another"
-                        + " directory", cause);
+                        + " directory",
+                cause);
     }
 
     /** Several threads may write different shards. */

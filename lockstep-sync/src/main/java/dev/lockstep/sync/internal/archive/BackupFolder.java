@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
+import dev.lockstep.topology.internal.FileText;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -129,7 +130,8 @@ public final class BackupFolder {
     }
 
     static OperatorNeededException unreadable(Path folder, IOException e) {
-        return new OperatorNeededException(Message.of("sync.backup.unreadable", folder, e), e);
+        return new OperatorNeededException(
+                Message.of("sync.backup.unreadable", folder, FileText.describeFailure(e)), e);
     }
 
     public BackupState state() {

@@ -241,8 +241,8 @@ public final class ClosedFileUploader {
             }
             boolean ended = !process.isAlive();
             if (!ended || process.exitValue() != 0) {
-                throw new IOException("the upload command '" + command.get(0) + " " + name + "'" + (ended
-                        ? " exited with code " + process.exitValue() : " timed out after six hours"));
+                throw new IOException("the upload command '" + command.get(0) + " " + name + "'"
+                        + (ended ? " exited with code " + process.exitValue() : " timed out after six hours"));
             }
         } finally {
             process.descendants().forEach(ProcessHandle::destroy);

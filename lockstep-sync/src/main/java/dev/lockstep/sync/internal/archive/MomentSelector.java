@@ -331,9 +331,7 @@ public final class MomentSelector {
                     + (names.isEmpty()
                             ? "It has no named restore points; specify a time"
                             : "Specify a time, or a name such as "
-                                    + String.join(
-                                            " or ",
-                                            names.subList(Math.max(0, names.size() - 5), names.size()))));
+                                    + String.join(" or ", names.subList(Math.max(0, names.size() - 5), names.size()))));
         }
         return searchOrSalvage(recordedTime.get(), () -> {
             if (matches.isEmpty()) {

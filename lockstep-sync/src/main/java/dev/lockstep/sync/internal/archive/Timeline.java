@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class Timeline {
 
-    static final String MISSING_WRITES_REASON = "the backup is missing a shard's writes";
+    static final String MISSING_WRITES_REASON = "a shard's writes were not recorded, as can happen in a failover";
 
     /**
      * Consecutive restorable moments of one file that need the same runs. A named moment is a segment by itself.

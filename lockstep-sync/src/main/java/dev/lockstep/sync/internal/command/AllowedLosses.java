@@ -46,7 +46,7 @@ public final class AllowedLosses {
             case MEMBER_EXPIRY -> "a set";
             case RELEASED_ENTRIES, DUPLICATE_IDS -> "a stream";
         };
-        return "The source ran " + command.commandName() + " on the " + key + ", which is " + type + ", but the target"
+        return "the source ran " + command.commandName() + " on the " + key + ", which is " + type + ", but the target"
                 + " does not support "
                 + loss.description() + ". Restart with --lose " + loss.optionValue()
                 + ", or with an --exclude pattern that matches the key";

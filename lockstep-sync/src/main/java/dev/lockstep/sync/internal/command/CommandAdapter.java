@@ -184,7 +184,7 @@ public final class CommandAdapter {
         private @Nullable CommandEffect refusedIfTypeUnknown(String type) {
             return target.supports(command)
                     ? null
-                    : CommandEffect.Refused.untilRestart("The source ran " + command.commandName() + " on the "
+                    : CommandEffect.Refused.untilRestart("the source ran " + command.commandName() + " on the "
                             + key() + ", which is " + type + ", but the target does not support that type. Restart"
                             + " with an --exclude pattern that"
                             + " matches the key");

@@ -139,7 +139,7 @@ public final class EffectDecision {
         }
         if (command == ReplicatedCommand.SORT && target.sharded() && readsUnnamedKeys(canonical)) {
             return new CommandEffect.Refused(
-                    "The source ran SORT with BY or GET, which a sharded target does not support."
+                    "the source ran SORT with BY or GET, which a sharded target does not support."
                             + " Start a new full copy. If the source uses this command again, choose a target that"
                             + " is not sharded");
         }

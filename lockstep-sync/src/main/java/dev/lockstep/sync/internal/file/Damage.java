@@ -16,7 +16,8 @@ public record Damage(Path file, long position, String description, int laterFile
 
     @Override
     public String toString() {
-        return file + (position == WHOLE_FILE ? " " : " cannot be read beyond byte " + position + ": ")
+        return file
+                + (position == WHOLE_FILE ? " " : " cannot be read beyond byte " + position + ": ")
                 + description.replaceFirst("\\.$", "")
                 + (laterFiles == 0
                         ? ""

@@ -31,9 +31,8 @@ final class NodesJson {
             return describeMissingShards(
                     nodesFile, PRIMARY_ENTRY.matcher(text).results().toList(), servers);
         } catch (IOException e) {
-            return List.of(
-                    "Cannot check whether all shards are present, because "
-                            + DataFile.unreadable(nodesFile, e).getMessage());
+            return List.of("Cannot check whether all shards are present, because "
+                    + DataFile.unreadable(nodesFile, e).getMessage());
         }
     }
 

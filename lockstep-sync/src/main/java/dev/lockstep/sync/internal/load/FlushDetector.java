@@ -59,9 +59,8 @@ final class FlushDetector {
             boolean ranFlushDb = entry.getValue().flushDbCalls > before.flushDbCalls;
             if (entry.getValue().flushAllCalls > before.flushAllCalls
                     || (ranFlushDb && hasLostDatabaseZero(primaries, entry.getKey()))) {
-                throw new OperatorNeededException(
-                        "Target server " + entry.getKey()
-                                + " was flushed during the load. Stop the client that flushed it");
+                throw new OperatorNeededException("Target server " + entry.getKey()
+                        + " was flushed during the load. Stop the client that flushed it");
             }
             if (ranFlushDb) {
                 context.warnings()

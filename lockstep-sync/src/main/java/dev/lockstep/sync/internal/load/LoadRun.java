@@ -134,9 +134,7 @@ public final class LoadRun {
             }
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException | TargetFullException e) {
             throw new SyncException(
-                    withoutFullStop(e) + ".\n"
-                            + (targetChanged ? partialAdvice() : "The target is unchanged"),
-                    e);
+                    withoutFullStop(e) + ".\n" + (targetChanged ? partialAdvice() : "The target is unchanged"), e);
         } catch (InterruptedException e) {
             if (targetChanged) {
                 reporter.warn(partialAdvice());

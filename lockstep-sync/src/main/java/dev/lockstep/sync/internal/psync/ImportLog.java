@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
+import dev.lockstep.topology.internal.FileText;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -127,7 +128,7 @@ final class ImportLog {
             }
             return false;
         } catch (IOException e) {
-            throw new RetryLaterException(Message.of("sync.slots.import-spool-changed", Message.from(e)));
+            throw new RetryLaterException(Message.of("sync.slots.import-spool-changed", FileText.describeFailure(e)));
         }
     }
 

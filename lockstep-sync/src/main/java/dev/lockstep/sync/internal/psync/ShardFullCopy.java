@@ -207,7 +207,10 @@ final class ShardFullCopy implements AutoCloseable {
             copier.run(resumePosition, observer);
         } catch (TargetRefusedException e) {
             throw new OperatorNeededException(
-                    new SnapshotInspector(snapshot).describeErrorAt(e.position(), String.valueOf(e.getMessage())), e);
+                    "The snapshot cannot be copied at "
+                            + new SnapshotInspector(snapshot)
+                                    .describeErrorAt(e.position(), String.valueOf(e.getMessage())),
+                    e);
         } catch (OperatorNeededException e) {
             throw session.discardSnapshot(generation, e);
         }

@@ -157,7 +157,9 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             wait(100);
         }
         throw new RetryLaterException(Message.join(
-                Message.Separator.COLON, Message.of("sync.psync.snapshot-timeout", TIMEOUT.toSeconds()), lastError));
+                Message.Separator.SEMICOLON,
+                Message.of("sync.psync.snapshot-timeout", TIMEOUT.toSeconds()),
+                lastError));
     }
 
     /** @throws RetryLaterException if this generation has been replaced by another one */
@@ -220,7 +222,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             case CATCH_UP, LIVE ->
                 isStreaming()
                         ? Message.EMPTY
-                        : Message.join(Message.Separator.COLON, Message.of("sync.psync.no-stream"), reason);
+                        : Message.join(Message.Separator.SEMICOLON, Message.of("sync.psync.no-stream"), reason);
         };
     }
 

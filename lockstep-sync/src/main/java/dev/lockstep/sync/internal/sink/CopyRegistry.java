@@ -119,7 +119,7 @@ public final class CopyRegistry {
                 throw new OperatorNeededException(
                         "Cannot parse the target's entry for the sync '" + name + "': \"" + entry
                                 + "\". Use the Lockstep version that started that sync."
-                            + " If the sync is no longer used, " + removalAdvice(Set.of(name)),
+                                + " If the sync is no longer used, " + removalAdvice(Set.of(name)),
                         e);
             }
         }

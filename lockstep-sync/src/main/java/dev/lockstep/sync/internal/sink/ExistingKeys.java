@@ -71,12 +71,11 @@ public final class ExistingKeys {
                     + String.format(Locale.ROOT, "%,d", counter.keys)
                     + (counter.keys == 1 ? " key that was " : " keys that were ") + operation.origin
                     + (counter.keys == 1 ? ": '" : ", such as '") + counter.example + "' (database " + counter.database
-                    + "). With --existing fail, existing keys are not allowed. "
+                    + "). Nothing was changed. " + operation.advice
                     + (context.selection().isAll()
-                            ? "Empty the target, or use --existing replace (deletes keys that are not in the source)"
+                            ? "To overwrite the target, use --existing replace (deletes keys that are not in the source)"
                                     + " or --existing wipe (deletes all keys first)"
-                            : "Use --existing replace, which replaces the selected keys and leaves all others unchanged")
-                    + operation.advice);
+                            : "To overwrite the selected keys and leave all others unchanged, use --existing replace"));
         }
     }
 
@@ -84,7 +83,7 @@ public final class ExistingKeys {
     public enum Operation {
         FIRST_COPY("not written by an earlier sync", ""),
         COPY_OVER_OTHER_SOURCE("copied from another source", ""),
-        LOAD("not loaded from these files", ". To add only the missing keys, use --existing keep");
+        LOAD("not loaded from these files", "To add only the missing keys, use --existing keep. ");
 
         private final String origin;
         private final String advice;

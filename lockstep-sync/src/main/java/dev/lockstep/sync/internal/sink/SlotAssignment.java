@@ -71,8 +71,8 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
         String memberOptions = sharedOptionsOf(options);
         return sharedOptions.equals(memberOptions)
                 ? null
-                : "with different options. That process uses \"" + sharedOptions
-                        + "\", but this process (--member " + member + ") uses \"" + memberOptions + "\"";
+                : "with different options. That process uses \"" + sharedOptions + "\", but this process (--member "
+                        + member + ") uses \"" + memberOptions + "\"";
     }
 
     /**

@@ -122,7 +122,8 @@ public final class AbandonmentWatcher implements AutoCloseable {
             }
             poll();
         } catch (RuntimeException e) { // one odd reply must not freeze the verdict
-            LOG.warn("Cannot check whether the application has moved to another primary: {}; retrying",
+            LOG.warn(
+                    "Cannot check whether the application has moved to another primary: {}; retrying",
                     Causes.message(e));
         }
     }

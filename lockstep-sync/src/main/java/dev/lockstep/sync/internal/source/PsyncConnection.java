@@ -16,6 +16,7 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
+import dev.lockstep.topology.internal.FileText;
 import dev.lockstep.topology.internal.InfoText;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
@@ -297,7 +298,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     }
 
     private Message describeWriteFailure(IOException e) {
-        String cause = e.getClass() == IOException.class ? e.getMessage() : e.toString();
+        Message cause = FileText.describeFailure(e);
         long usedMegabytes = spool.usedBytes() >> 20;
         long freeMegabytes = Disk.freeBytes(spool.folder()) >> 20;
         return Message.of("sync.psync.spool-unwritable", cause, spool.folder(), usedMegabytes, freeMegabytes);
@@ -525,9 +526,10 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (isEnded()) {
             return;
         }
-        Message text = receivingSnapshot
-                ? PsyncRefusal.brokenSnapshot(node, reason, saveFailed)
+        Message withNode = reason.toString().contains(node.toString())
+                ? reason
                 : Message.join(Message.Separator.COLON, Message.verbatim(node.toString()), reason);
+        Message text = receivingSnapshot ? PsyncRefusal.brokenSnapshot(node, reason, saveFailed) : withNode;
         if (streaming || receivingSnapshot) {
             owner.onConnectionLost(text);
         } else {

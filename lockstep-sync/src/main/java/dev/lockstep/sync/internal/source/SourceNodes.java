@@ -77,8 +77,7 @@ public final class SourceNodes implements AutoCloseable {
             return new SlotsAtPosition(slotFilter == null ? slots : slots.restrictedTo(slotFilter), position);
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
-                    "Source shard " + shard + " sent an unexpected reply to CLUSTER NODES: " + e.getMessage(),
-                    e);
+                    "Source shard " + shard + " sent an unexpected reply to CLUSTER NODES: " + e.getMessage(), e);
         }
     }
 

@@ -239,8 +239,8 @@ final class StreamLog implements StreamBytes {
         do {
             String damage = current.advance(nextBlockOffset);
             if (damage != null) {
-                throw new IOException(current.segment.file + " is corrupt at offset " + nextBlockOffset + " ("
-                        + damage + ")");
+                throw new IOException(
+                        current.segment.file + " is corrupt at offset " + nextBlockOffset + " (" + damage + ")");
             }
             nextBlockOffset += current.length();
         } while (!current.has(offset));

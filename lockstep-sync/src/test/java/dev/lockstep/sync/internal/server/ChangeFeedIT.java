@@ -46,7 +46,7 @@ class ChangeFeedIT {
 
             ChangeFeed closed = ChangeFeed.tracking(access, Received.at(server), listener);
             closed.close();
-            assertThatThrownBy(() -> closed.fence().join()).hasMessageContaining("No response from");
+            assertThatThrownBy(() -> closed.fence().join()).hasMessageContaining("no response from");
 
             ChangeFeed feed = ChangeFeed.tracking(access, Received.at(server), listener);
             server.command("SET", "a", "1");
@@ -61,7 +61,7 @@ class ChangeFeedIT {
                     .hasMessageContaining("NOPERM");
 
             server.kill();
-            assertThatThrownBy(() -> feed.fence().join()).hasMessageContaining("No response from");
+            assertThatThrownBy(() -> feed.fence().join()).hasMessageContaining("no response from");
             Received.until("the break", () -> news.contains("broken"));
             assertThat(news).containsExactly("a", "everything", "b", "broken");
         }

@@ -113,7 +113,7 @@ class ServerLinkIT {
             servers.primary().kill();
             Received.until("the loss", () -> !lost.isEmpty());
             assertThat(link.isLost()).isTrue();
-            assertThatThrownBy(() -> link.call(RespCommand.of("PING")).join()).hasMessageContaining("No response from");
+            assertThatThrownBy(() -> link.call(RespCommand.of("PING")).join()).hasMessageContaining("no response from");
             link.close();
             assertThat(lost).hasSize(1);
         }
@@ -133,7 +133,7 @@ class ServerLinkIT {
                     reply -> replies.incrementAndGet());
             link.close();
             assertThatThrownBy(call::join)
-                    .hasMessageContaining("No response from")
+                    .hasMessageContaining("no response from")
                     .hasMessageContaining("closed");
             server.resume();
             Received.until("the loss", () -> !lost.isEmpty());

@@ -51,7 +51,7 @@ class ServerLinkTest {
         try (Peer peer = new Peer(command -> answer(command, "HTTP/1.1 200 OK\r\n"))) {
             ServerLink link = open(peer);
             assertThatThrownBy(() -> link.call(RespCommand.of("PING")).join())
-                    .hasMessageContaining("No response from " + peer.address())
+                    .hasMessageContaining("no response from " + peer.address())
                     .hasMessageContaining("a RESP2 reply");
             Received.until("the loss", () -> !lost.isEmpty()); // reported after the calls have failed
             assertThat(lost).singleElement().asString().contains("a RESP2 reply");

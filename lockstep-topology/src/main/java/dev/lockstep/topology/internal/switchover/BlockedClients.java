@@ -5,7 +5,6 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 
 /**
@@ -17,7 +16,17 @@ import java.util.stream.Collectors;
 final class BlockedClients {
 
     private static final Set<String> BLOCKING_COMMANDS = Set.of(
-            "blpop", "brpop", "brpoplpush", "blmove", "blmovem", "blmpop", "bzpopmin", "bzpopmax", "bzmpop", "xread", "xreadgroup");
+            "blpop",
+            "brpop",
+            "brpoplpush",
+            "blmove",
+            "blmovem",
+            "blmpop",
+            "bzpopmin",
+            "bzpopmax",
+            "bzmpop",
+            "xread",
+            "xreadgroup");
 
     private BlockedClients() {}
 

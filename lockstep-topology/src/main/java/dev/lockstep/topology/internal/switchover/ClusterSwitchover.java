@@ -115,7 +115,7 @@ final class ClusterSwitchover {
                 return shards.get(0);
             }
             throw SwitchoverErrors.refused("the cluster has " + shards.size()
-                    + " shards; specify the replica to promote (" + describeReplicas(shards) + ")");
+                    + " shards; specify the replica to promote with --to (" + describeReplicas(shards) + ")");
         }
         for (Shard shard : shards) {
             if (shard.primary() != null && shard.primary().address().equals(requestedTarget)) {
@@ -182,9 +182,8 @@ final class ClusterSwitchover {
         String uncheckedReason =
                 new ReplicationLoginCheck(context.connections()).check(oldPrimary, List.of(target), members);
         if (uncheckedReason != null) {
-            context.reportProgress(
-                    "Cannot check in advance that all nodes can authenticate to " + target + ": " + uncheckedReason
-                            + ". Continuing without this check");
+            context.reportProgress("Cannot check in advance that all nodes can authenticate to " + target + ": "
+                    + uncheckedReason + ". Continuing without this check");
         }
         if (!isReversal) {
             // Checks that the target's users and settings would let applications log in and write.

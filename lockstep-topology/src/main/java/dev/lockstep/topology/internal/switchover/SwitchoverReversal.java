@@ -57,7 +57,8 @@ record SwitchoverReversal(
                 }
             }
         }
-        String separator = obstacle.endsWith("\n") ? "" : ". "; // a reason with commands ends with a line break
+        String separator =
+                String.valueOf(obstacle).endsWith("\n") ? "" : ". "; // a reason with commands ends with a line break
         return SwitchoverErrors.leftChanged(newPrimary
                 + " is the primary now, and no acknowledged write was lost, but " + reason
                 + ". The switchover was not rolled back: " + obstacle + separator

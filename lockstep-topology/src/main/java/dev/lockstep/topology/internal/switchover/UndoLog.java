@@ -42,7 +42,8 @@ final class UndoLog {
             Step step = steps.pop();
             RedisException failure = context.retry(RETRY_TIMEOUT, step.action());
             if (failure != null) {
-                failedSteps.add(step.manualInstruction() + " (" + failure.getMessage() + ")");
+                failedSteps.add(
+                        step.manualInstruction() + " (the automatic attempt failed: " + failure.getMessage() + ")");
             }
         }
         return failedSteps;

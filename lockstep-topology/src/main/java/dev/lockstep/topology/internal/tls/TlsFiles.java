@@ -122,7 +122,8 @@ final class TlsFiles {
         PrivateKey key = PrivateKeys.readFirst(blocks, password);
         if (key == null) {
             throw new GeneralSecurityException("the file contains no private key, only "
-                    + String.join(", ", blocks.stream().map(Pem::label).distinct().toList())
+                    + String.join(
+                            ", ", blocks.stream().map(Pem::label).distinct().toList())
                     + "; check whether certFile and keyFile are swapped");
         }
         if (certFile.equals(keyFile) && blocks.stream().noneMatch(TlsFiles::isCertificate)) {
