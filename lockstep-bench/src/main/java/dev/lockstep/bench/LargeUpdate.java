@@ -39,8 +39,8 @@ public final class LargeUpdate {
                 CachedDatabase database = CachedDatabase.of(lockstep, table.pool())) {
             ReadThrough<Integer, String> cache = PriceTable.cache(database);
             out.println("| " + table.version()
-                    + ": rows updated | Update time (s) | Last row stale after commit (s) |"
-                    + " Unchanged row not cached (s) | Cache cleared by | Peak live heap (MB) |");
+                    + ": rows updated | Update time (s) | Time until the last row is fresh (s) |"
+                    + " Cache bypass time for other rows (s) | Cache cleared by | Peak live heap (MB) |");
             out.println("|---|---|---|---|---|---|");
             for (int count : new int[] {rows / 10, rows}) {
                 // Waits until the cache has confirmed that it is current with the log ("proven"), and holds the last

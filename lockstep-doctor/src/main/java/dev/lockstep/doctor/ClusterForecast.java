@@ -54,6 +54,12 @@ final class ClusterForecast {
             return promoted.map(FailoverForecast::promoted);
         }
 
+        // Nodes stop pinging an address at which another ID answers, so they never flag the old ID as failed.
+        if (observers.stream()
+                .allMatch(each -> each.line.flags().contains("noaddr")
+                        && !each.line.flags().contains("fail"))) {
+            return Optional.of(FailoverForecast.impossible(Message.of("doctor.failover.cluster.new-id")));
+        }
         if (observers.stream().noneMatch(Observer::missesPrimary)) {
             return Optional.of(new FailoverForecast(
                     FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.cluster.undetected")));

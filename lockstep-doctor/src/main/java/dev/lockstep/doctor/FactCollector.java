@@ -32,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  */
 final class FactCollector {
 
-    private static final Message NOT_REACHED = Message.of("doctor.unchecked.unreachable");
+    static final Message NOT_REACHED = Message.of("doctor.unchecked.unreachable");
 
     /** Polls the servers in the background, and so knows which exist and which are reachable. */
     private final TopologyWatcher watcher;

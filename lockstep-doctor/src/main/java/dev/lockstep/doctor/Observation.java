@@ -141,17 +141,27 @@ public final class Observation implements AutoCloseable {
      * as a late reply or a migrating slot.
      */
     public Snapshot settledSnapshot() {
-        ObservedFacts first = collectFacts(Rule.stateRules());
+        ObservedFacts first = collectStatePatiently();
         if (Rule.evaluate(Rule.stateRules(), first).isEmpty() && mayMissAReplica(first)) {
             pause(RECHECK_DELAY_MILLIS);
-            first = collectFacts(Rule.stateRules());
+            first = collectStatePatiently();
         }
         if (Rule.evaluate(Rule.stateRules(), first).isEmpty()) {
             return snapshot(first, List.of());
         }
         pause(RECHECK_DELAY_MILLIS);
-        ObservedFacts second = collectFacts(Rule.stateRules());
+        ObservedFacts second = collectStatePatiently();
         return snapshot(second, Rule.persistentFindings(Rule.stateRules(), second, first));
+    }
+
+    /** A distant server may miss a poll during its queries, which abandons them. It is then queried again, with a longer timeout. */
+    private ObservedFacts collectStatePatiently() {
+        ObservedFacts facts = collectFacts(Rule.stateRules());
+        boolean wasAbandoned = facts.shards().stream()
+                .flatMap(ShardServers::all)
+                .anyMatch(server -> server.node().reachable()
+                        && server.queryStatus().errors().containsValue(FactCollector.NOT_REACHED));
+        return wasAbandoned ? collectFactsThoroughly(Rule.stateRules()) : facts;
     }
 
     /** Between two failing full syncs a replica is not listed by its primary, and without sentinels no other server remembers it. */

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Builds the fixes that a health check suggests for a server that is not serving, as text with shell commands. It runs nothing. Risky
@@ -111,9 +112,10 @@ final class OutageFixes {
                 .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
                 .toList();
         // A server that rejects this user's login, or its address, may well serve others.
-        if (primary == null
-                || !primary.node().cause().mayBeDead()
-                || replicas.stream().anyMatch(Server::isPrimary)) {
+        boolean mayBeDead = primary == null
+                ? isBlockedInCluster(facts, shard)
+                : primary.node().cause().mayBeDead();
+        if (!mayBeDead || replicas.stream().anyMatch(Server::isPrimary)) {
             return Optional.empty();
         }
         return replicas.stream()
@@ -122,12 +124,20 @@ final class OutageFixes {
                 .map(best -> restartOrPromote(facts, primary, best, replicas));
     }
 
+    private static boolean isBlockedInCluster(ObservedFacts facts, ShardServers shard) {
+        return facts.isCluster()
+                && FailoverForecast.of(facts, shard)
+                        .filter(FailoverForecast::needsOperator)
+                        .isPresent();
+    }
+
     private static long offset(Server replica) {
         ReplicationInfo info = replica.node().info();
         return info == null ? -1 : info.position().offset();
     }
 
-    private static FixText restartOrPromote(ObservedFacts facts, Server primary, Server best, List<Server> replicas) {
+    private static FixText restartOrPromote(
+            ObservedFacts facts, @Nullable Server primary, Server best, List<Server> replicas) {
         // A manual promotion needs commands that tell the sentinels about the new primary (announceToSentinels). If
         // there are no such commands, as with only one reachable sentinel, suggest SENTINEL FAILOVER instead.
         Optional<Sentinel> failoverSentinel = facts.sentinels().stream()
@@ -135,10 +145,14 @@ final class OutageFixes {
                         && PromotionCommands.announceToSentinels(facts, best.address())
                                 .isEmpty())
                 .findFirst();
-        FixText fix = primary.node().cause() == ProblemCause.TIMEOUT
+        FixText fix = primary != null && primary.node().cause() == ProblemCause.TIMEOUT
                 ? FixText.of(Message.of("doctor.outage.stalled", primary.where()))
                 : new FixText();
         fix.add(describeCandidate(best));
+        // Without the promotion, the remaining commands would announce a read-only replica.
+        if (!facts.isCluster() && best.unknownCommands().contains("slaveof")) {
+            return fix.add(Message.of("doctor.outage.renamed", best.where()));
+        }
         if (failoverSentinel.isPresent()) {
             return fix.addOptIn(Message.of("doctor.outage.force"), failoverCommand(facts, failoverSentinel.get()));
         }

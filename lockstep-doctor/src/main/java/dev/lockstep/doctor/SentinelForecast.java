@@ -15,6 +15,7 @@ final class SentinelForecast {
     /** The time that a sentinel needs at most to start a failover, or to learn the result of another's. */
     private static final long START_MILLIS = 3_000;
 
+    private static final long WRONG_ROLE_GRACE_MILLIS = 20_000;
     private static final long TILT_SECONDS = 30;
 
     private static final FailoverForecast UNDETECTED =
@@ -181,6 +182,7 @@ final class SentinelForecast {
     private static boolean missesPrimary(Sentinel sentinel) {
         return hasFlag(sentinel, "s_down")
                 || hasFlag(sentinel, "disconnected")
+                || seesReplicaRole(sentinel)
                 || silenceMillis(sentinel) > IN_FLIGHT_MILLIS;
     }
 
@@ -189,10 +191,22 @@ final class SentinelForecast {
         Fields master = sentinel.masterFields();
         long millis = hasFlag(sentinel, "s_down")
                 ? -master.number("s-down-time", 0)
-                : master.number(Sentinel.DOWN_AFTER, 0) - silenceMillis(sentinel);
+                : master.number(Sentinel.DOWN_AFTER, 0) - failingMillis(sentinel);
         return sentinel.info().is("sentinel_tilt", "1")
                 ? Math.max(millis, 1_000 * (TILT_SECONDS - sentinel.info().number("sentinel_tilt_since_seconds", 0)))
                 : millis;
+    }
+
+    private static boolean seesReplicaRole(Sentinel sentinel) {
+        return sentinel.masterFields().is("role-reported", "slave");
+    }
+
+    /** A primary that reports the role of a replica counts as failing too, after a grace period. */
+    private static long failingMillis(Sentinel sentinel) {
+        long silenceMillis = silenceMillis(sentinel);
+        return seesReplicaRole(sentinel) && silenceMillis <= IN_FLIGHT_MILLIS
+                ? sentinel.masterFields().number("role-reported-time", 0) - WRONG_ROLE_GRACE_MILLIS
+                : silenceMillis;
     }
 
     /** As Sentinel counts it: since the oldest unanswered ping, or without a connection since the last valid reply. */

@@ -306,7 +306,7 @@ final class SentinelRules {
 
     /** The median of the sentinels' safe values, or else a safe default. Shared by two rules, so that their fixes agree. */
     private static String recommendedValue(ObservedFacts facts, String name) {
-        long majority = facts.electorate().known() / 2 + 1;
+        int majority = facts.electorate().known() / 2 + 1;
         long[] values = facts.sentinels().stream()
                 .mapToLong(sentinel -> sentinel.masterFields().number(name, 0))
                 .filter(value ->

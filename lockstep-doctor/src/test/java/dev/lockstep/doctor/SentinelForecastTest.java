@@ -85,6 +85,13 @@ class SentinelForecastTest {
     }
 
     @Test
+    void aPrimaryThatReportsTheRoleOfAReplicaIsReplacedAfterAGracePeriod() {
+        assertWaits(
+                sentinels(outage(), "", "master", "role-reported", "slave", "role-reported-time", "3000"),
+                "The sentinels will fail over in about 24 s");
+    }
+
+    @Test
     void aFailoverIsLateByTheTimeSinceTheQuorumAgreed() {
         String flags = "s_down,o_down,master,failover_in_progress";
         assertWaits(

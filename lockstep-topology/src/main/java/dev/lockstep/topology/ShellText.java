@@ -28,8 +28,8 @@ public final class ShellText {
     private static final Pattern COMMAND = Pattern.compile("(redis-cli |REDISCLI_AUTH=|lockstep |for i in ).*");
     /** Shell metacharacters, a repeated space (which a shell would drop), and a word's leading = (which zsh expands). */
     private static final Pattern NEEDS_ESCAPE = Pattern.compile("[\\p{ASCII}&&[^\\w@%+=:,./ -]]|(?<= )[ =]");
-    /** Text that needs no quotes. A glob does need them: if it matches no file, zsh skips the rest of the paste. */
-    private static final Pattern SAFE_UNQUOTED = Pattern.compile("[\\p{L}\\p{N}_@%+=:,./ #’-]*");
+    /** Text that needs no quotes: at worst, a glob in it expands to file names. */
+    private static final Pattern SAFE_UNQUOTED = Pattern.compile("[\\p{L}\\p{N}_@%+=:,./ #*?’-]*");
 
     private static final Pattern ACTIVE_IN_DOUBLE_QUOTES = Pattern.compile("[\"$`\\\\!]");
 
@@ -72,15 +72,21 @@ public final class ShellText {
     /** Any text on one line, and in quotes if a shell would act on a part of it. Its first word must not be a program's name. */
     public static String inert(String text) {
         String line = oneLine(text);
-        if (SAFE_UNQUOTED.matcher(line).matches()) {
-            return line;
-        }
+        return SAFE_UNQUOTED.matcher(line).matches() ? line : quoted(line);
+    }
+
+    /** As {@link #inert}, for text among commands. It quotes globs too: if one matches no file, zsh skips the rest of the paste. */
+    public static String literal(String text) {
+        return text.contains("*") || text.contains("?") ? quoted(oneLine(text)) : inert(text);
+    }
+
+    private static String quoted(String line) {
         return ACTIVE_IN_DOUBLE_QUOTES.matcher(line).find() ? RedisCli.quoted(line) : '"' + line + '"';
     }
 
     /** Any text as an argument of {@code :}, the command that does nothing. */
     public static String remark(String text) {
-        return ": " + inert(text);
+        return ": " + literal(text);
     }
 
     /** A command or a decision as it is, and any other line as a {@link #remark}. */

@@ -135,6 +135,6 @@ class ReplicationInfoTest {
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("expected a number");
         assertThatThrownBy(() -> ReplicationInfo.parse(primary("").replace("1500", "many")))
-                .hasMessageContaining("master_repl_offset:many");
+                .hasMessageContaining("'many' for master_repl_offset");
     }
 }

@@ -229,7 +229,8 @@ record DeploymentStatus(
     }
 
     private static NodeStatus replica(Deployment deployment, Shard shard, Node node) {
-        Node primary = shard.primary();
+        // The last reply of an unreachable primary says nothing about the present lag.
+        Node primary = shard.primary() != null && shard.primary().reachable() ? shard.primary() : null;
         // A hidden replica is known only by an address that this process cannot reach. Only its lag is available, from
         // its entry in the primary's INFO (listed()).
         return HiddenReplica.of(deployment, shard, node)

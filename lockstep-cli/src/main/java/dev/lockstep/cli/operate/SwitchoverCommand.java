@@ -44,7 +44,7 @@ import picocli.CommandLine.Parameters;
         })
 public final class SwitchoverCommand implements Callable<Integer> {
 
-    @Parameters(paramLabel = "URI", description = "The deployment, as a URI or HOST:PORT.")
+    @Parameters(paramLabel = "URI", description = "The deployment, as a redis-sentinel:// or redis-cluster:// URI.")
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment deployment;
 

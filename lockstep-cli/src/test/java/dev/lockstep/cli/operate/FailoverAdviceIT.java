@@ -88,6 +88,28 @@ class FailoverAdviceIT {
         }
     }
 
+    @Tag("long")
+    @Test
+    void aPrimaryThatReturnsWithANewNodeIdGetsManualSteps() {
+        try (LocalDeployment cluster = LocalRedis.cluster().start()) {
+            slowDown(cluster);
+            LocalServer primary = cluster.primary(0);
+            primary.command("CLUSTER", "RESET", "HARD");
+            // The other nodes notice the new ID at their next ping.
+            primary.kill();
+            primary.restart();
+            LocalServer other = cluster.dataNodes().stream()
+                    .filter(node -> node != primary)
+                    .findFirst()
+                    .orElseThrow();
+
+            await().atMost(DETECTION)
+                    .untilAsserted(() -> assertThat(Run.of("doctor", "redis-cluster://127.0.0.1:" + other.port())
+                                    .out())
+                            .contains("a node with a new ID", "CLUSTER FAILOVER FORCE"));
+        }
+    }
+
     @Test
     void theShortReportDoesNotSitOutTheFailover() {
         try (LocalDeployment group = LocalRedis.sentinel().downAfter(DETECTION).start()) {

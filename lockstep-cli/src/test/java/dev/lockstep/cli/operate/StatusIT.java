@@ -317,6 +317,17 @@ class StatusIT {
         }
     }
 
+    @Tag("long")
+    @Test
+    void aDistantPrimaryIsCheckedToo() {
+        try (LocalDeployment single = LocalRedis.standalone().links(true).start()) {
+            single.primary().command("CONFIG", "SET", "min-replicas-to-write", "1");
+            single.clientLink(single.primary()).slow(Duration.ofMillis(150));
+
+            assertRefuses("NOREPLICAS", single);
+        }
+    }
+
     /** Asserts that the status reports the error that callers get. */
     private static void assertRefuses(String word, LocalDeployment single) {
         assertThatThrownBy(() -> single.primary().command("SET", "foo", "bar")).hasMessageContaining(word);

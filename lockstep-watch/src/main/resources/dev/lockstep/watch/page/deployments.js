@@ -4,7 +4,7 @@ import { RANGES, choose, linkTo } from './choices.js';
 import { fold, h } from './dom.js';
 import { eventList, pastOf } from './events.js';
 import { accepted, notes, point, problems } from './findings.js';
-import { badge, badness, firstAndFolded, groupedBy, healthOf, isLoss, narrow, problemsOf, sign, switcher } from './parts.js';
+import { badge, badness, firstAndFolded, groupedBy, hasOutage, healthOf, isLoss, narrow, problemsOf, sign, switcher } from './parts.js';
 import { picture } from './picture.js';
 import { servers, shardsOf } from './servers.js';
 import { duration, listed, named, prose, say, time } from './words.js';
@@ -42,6 +42,9 @@ function gist(deployment, now) {
     const [worst] = problemsOf(deployment);
     if (deployment.examined && !deployment.reached) {
         return say('deployment.unreached');
+    }
+    if (hasOutage(deployment)) {
+        return say('all.outage');
     }
     if (worst) {
         return isLoss(worst) ? say('all.lost') : point(worst);

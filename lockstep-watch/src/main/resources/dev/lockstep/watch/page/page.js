@@ -8,7 +8,7 @@ import { counted, detail, overview, unchecked } from './deployments.js';
 import { h, show } from './dom.js';
 import { losses } from './findings.js';
 import { followLanguage, followState, news, refreshHistory } from './news.js';
-import { acceptedProblemsOf, badness, distinctProblemsOf, healthOf, isLoss, narrow, sign, switcher } from './parts.js';
+import { acceptedProblemsOf, badness, distinctProblemsOf, hasOutage, healthOf, isLoss, narrow, sign, switcher } from './parts.js';
 import { listed, named, say, speak, time } from './words.js';
 
 const LANGUAGE_NAMES = { en: h('span', { lang: 'en' }, 'English'), zh: h('span', { lang: 'zh-CN' }, '中文') };
@@ -53,7 +53,8 @@ function verdictOn(state) {
     if (state.health !== 'ok') {
         const problems = subjects.flatMap(distinctProblemsOf);
         const words = problems.length > 0 ? say('all.problems', { n: problems.length }) : say('all.troubled');
-        return { health: state.health, words: problems.some(isLoss) ? say('all.lost') : words };
+        const lossWords = subjects.some(hasOutage) ? listed(say('all.outage'), say('all.lost')) : say('all.lost');
+        return { health: state.health, words: problems.some(isLoss) ? lossWords : words };
     }
     if (failingReceivers(state).length > 0) {
         return { health: 'warn', words: say('all.unheard') };
@@ -117,12 +118,13 @@ function facts(state, chosen) {
 
 /** Without a choice the page turns to a deployment that is worse off, but not while the reader works in the present one. */
 function toShow(deployments, name) {
-    const [worst] = deployments;
+    const worst = deployments.find(hasOutage) ?? deployments[0];
     const shown = deployments.find(each => each.name === shownName);
     const section = document.getElementById('deployment');
     const selection = getSelection();
     const inUse = section?.contains(document.activeElement) || (!selection.isCollapsed && section?.contains(selection.anchorNode));
-    const stays = shown && (inUse || badness(shown.health) >= badness(worst.health));
+    const isAsBad = shown && badness(shown.health) >= badness(worst.health) && (hasOutage(shown) || !hasOutage(worst));
+    const stays = shown && (inUse || isAsBad);
     return deployments.find(each => each.name === name) ?? (stays ? shown : worst);
 }
 

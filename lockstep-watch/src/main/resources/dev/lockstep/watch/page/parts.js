@@ -29,6 +29,11 @@ export const distinctProblemsOf = subject =>
 
 export const isLoss = finding => finding.code === 'data-lost';
 
+const isOutage = finding => finding.code === 'no-primary' && finding.severity === 'error';
+
+/** A present outage is more urgent than a past loss, which stays on the page for a day. */
+export const hasOutage = subject => problemsOf(subject).some(isOutage);
+
 export const acceptedOf = subject => (subject.accepted ?? []).filter(({ finding }) => !finding.awaitsFailover);
 
 export const acceptedProblemsOf = subject => acceptedOf(subject).filter(({ finding }) => finding.severity !== 'note');

@@ -311,7 +311,7 @@ final class CopyFaultInjector {
         } finally {
             node.resume();
         }
-        return side.label(node) + " for " + Formats.duration(planned.duration());
+        return "paused " + side.label(node) + " for " + Formats.duration(planned.duration());
     }
 
     /** Up to {@link #SLOTS_PER_MOVE} successive slots of the primary, from a pseudo-random start. */

@@ -45,7 +45,7 @@ final class LagFaults {
     String pauseSourceReplicas(PlannedFault planned) throws InterruptedException {
         return inject(
                 planned,
-                "the replicas of the source",
+                "paused the source's replicas",
                 () -> pause(source.side().deployment().replicas(), planned),
                 () -> {});
     }
@@ -53,7 +53,7 @@ final class LagFaults {
     String pauseTarget(PlannedFault planned) throws InterruptedException {
         return inject(
                 planned,
-                "the primaries of the target",
+                "paused the target's primaries",
                 () -> pause(target.deployment().primaries(), planned),
                 () -> {});
     }
@@ -67,7 +67,7 @@ final class LagFaults {
 
         return inject(
                 planned,
-                "the links to the " + (side == target ? "target" : "source"),
+                "delayed the links to the " + (side == target ? "target" : "source"),
                 () -> side.setExtraDelay(planned.duration()),
                 () -> side.setExtraDelay(Duration.ZERO));
     }

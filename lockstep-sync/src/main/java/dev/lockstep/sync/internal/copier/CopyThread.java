@@ -64,7 +64,7 @@ public abstract class CopyThread {
                     runSession();
                 } catch (RetryLaterException e) {
                     if (!stopped) { // the stop itself may have caused the failure
-                        LOG.info("{} will retry shortly: {}", this, e.getMessage());
+                        LOG.info("{}: retrying shortly. Cause: {}", this, e.getMessage());
                         reportTransientFailure(Message.from(e));
                     }
                 }

@@ -141,6 +141,7 @@ public final class Spool implements AutoCloseable {
             }
             remove(candidate);
         }
+        recoveryWarnings.forEach(LOG::info);
     }
 
     /** Removes a folder and the files in it. */
