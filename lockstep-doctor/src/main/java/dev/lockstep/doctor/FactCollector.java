@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -82,8 +83,11 @@ final class FactCollector {
         List<CompletableFuture<Sentinel>> sentinels = views.stream()
                 .map(view -> inspectSentinel(view, sentinelQueries, thorough))
                 .toList();
-        List<ShardServers> shardResults =
+        List<ShardServers> inspected =
                 shards.stream().map(CompletableFuture::join).toList();
+        List<ShardServers> shardResults = inspected.stream()
+                .map(shard -> withSlotOwnerAsPrimary(shard, inspected))
+                .toList();
         List<Sentinel> sentinelResults =
                 sentinels.stream().map(CompletableFuture::join).toList();
         // The topology is rebuilt with the inferred primaries.
@@ -175,6 +179,40 @@ final class FactCollector {
                 ? UnreachableFallback.orFallback(
                         watcher, view.address(), inspector.inspectSentinel(where, view, queries), unreachable)
                 : CompletableFuture.completedFuture(unreachable.get());
+    }
+
+    /** If several nodes of a shard have been down from the start, only the other nodes' slot tables tell which is the primary. */
+    private static ShardServers withSlotOwnerAsPrimary(ShardServers shard, List<ShardServers> all) {
+        Shard state = shard.shard();
+        if (shard.primary() != null || state.slots().isEmpty()) {
+            return shard;
+        }
+        Set<String> owners = all.stream()
+                .flatMap(ShardServers::all)
+                .flatMap(server -> Stream.ofNullable(server.slots()))
+                .flatMap(table ->
+                        Stream.ofNullable(table.ownerLine(state.slots().get(0).first())))
+                .map(line -> line.address().split("@", 2)[0])
+                .collect(Collectors.toSet());
+        return shard.replicas().stream()
+                .filter(server -> !server.node().reachable()
+                        && owners.equals(Set.of(server.address().toString())))
+                .findFirst()
+                .map(owner -> {
+                    List<Server> replicas = shard.replicas().stream()
+                            .filter(server -> !server.equals(owner))
+                            .toList();
+                    return new ShardServers(
+                            new Shard(
+                                    state.name(),
+                                    state.slots(),
+                                    state.epoch(),
+                                    owner.node(),
+                                    replicas.stream().map(Server::node).toList()),
+                            owner,
+                            replicas);
+                })
+                .orElse(shard);
     }
 
     /** The primary's address according to the URI, or to most sentinels that answer. Null if none is named. */

@@ -109,7 +109,7 @@ final class SentinelForecast {
                                                     "doctor.failover.sentinel.eta",
                                                     FailoverForecast.secondsUntilPromotion(detectionMillis)),
                                             warning))))
-                    .or(() -> Optional.of(expected(facts, inProgress, detectionMillis)));
+                    .or(() -> Optional.of(expected(facts, quorum, inProgress, detectionMillis)));
         }
         if (agreedMillis.isEmpty() && sentinels.size() < quorum) {
             return Optional.of(UNDETECTED); // the sentinels that are out of reach may still see the primary
@@ -156,14 +156,15 @@ final class SentinelForecast {
                 : Optional.empty();
     }
 
-    private static FailoverForecast expected(ObservedFacts facts, boolean inProgress, long detectionMillis) {
+    private static FailoverForecast expected(
+            ObservedFacts facts, long quorum, boolean inProgress, long detectionMillis) {
         if (inProgress || detectionMillis <= 0) {
             return FailoverForecast.expected(Message.of("doctor.failover.sentinel.in-progress"));
         }
         long seconds = FailoverForecast.secondsUntilPromotion(detectionMillis);
         // CKQUORUM counts a sentinel that has died with the primary until down-after-milliseconds has passed.
         return FailoverForecast.expected(
-                facts.electorate().hasMajority()
+                facts.electorate().hasMajority() && facts.electorate().answering() >= quorum
                         ? Message.of("doctor.failover.sentinel.eta", seconds)
                         : Message.of(
                                 "doctor.failover.sentinel.eta-if-majority",

@@ -92,6 +92,15 @@ class SentinelForecastTest {
     }
 
     @Test
+    void aQuorumAboveTheReachableSentinelsIsNamed() {
+        Given given = outage().sentinel("", "flags", "master,disconnected", "quorum", "3")
+                .sentinel("", "flags", "master,disconnected", "quorum", "3");
+
+        assertThat(given.cure("no-primary"))
+                .contains("2 of 3 sentinels are reachable", "Start any sentinels that are down");
+    }
+
+    @Test
     void aFailoverIsLateByTheTimeSinceTheQuorumAgreed() {
         String flags = "s_down,o_down,master,failover_in_progress";
         assertWaits(

@@ -14,6 +14,7 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.FileText;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -184,7 +185,7 @@ public final class Backup {
             throw e.toApiException();
         } catch (IOException e) {
             throw new SyncException(
-                    "Cannot unpin '" + name + "' in the backup " + folder + ": " + BackupArchive.describeFailure(e), e);
+                    "Cannot unpin '" + name + "' in the backup " + folder + ": " + FileText.describeWithPath(e), e);
         }
     }
 
@@ -215,7 +216,7 @@ public final class Backup {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            throw new SyncException("The backup in " + folder + " failed: " + BackupArchive.describeFailure(e), e);
+            throw new SyncException("The backup in " + folder + " failed: " + FileText.describeWithPath(e), e);
         }
     }
 }

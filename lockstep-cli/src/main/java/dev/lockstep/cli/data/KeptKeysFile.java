@@ -2,6 +2,7 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.sync.KeptKey;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.topology.internal.FileText;
 import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.Closeable;
 import java.io.IOException;
@@ -10,9 +11,7 @@ import java.io.Writer;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
@@ -69,17 +68,8 @@ final class KeptKeysFile implements Closeable {
     }
 
     private String writeErrorMessage(IOException e) {
-        return "Cannot write the --kept-keys file " + path + ": " + describe(e)
+        return "Cannot write the --kept-keys file " + path + ": " + FileText.describeWithPath(e)
                 + ". Choose a writable directory with enough free space";
-    }
-
-    private String describe(IOException e) {
-        if (!(e instanceof NoSuchFileException || e instanceof AccessDeniedException)) {
-            return String.valueOf(e.getMessage());
-        }
-        // These two have only a path as their message. It may be that of the temporary file.
-        return (e instanceof NoSuchFileException ? "no such directory" : "permission denied")
-                + (path.toString().equals(e.getMessage()) ? "" : " for " + e.getMessage());
     }
 
     void add(KeptKey key) {

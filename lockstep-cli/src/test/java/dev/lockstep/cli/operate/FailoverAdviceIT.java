@@ -110,6 +110,21 @@ class FailoverAdviceIT {
         }
     }
 
+    @Tag("long")
+    @Test
+    void thePrimaryOfAShardThatIsEntirelyDownIsNamed() {
+        try (LocalDeployment cluster = LocalRedis.cluster().start()) {
+            slowDown(cluster);
+            LocalServer primary = cluster.primary(0);
+            cluster.replicas(primary).forEach(LocalServer::kill);
+            primary.kill();
+
+            assertThat(Run.of("status", uri(cluster)).out())
+                    .contains("primary 127.0.0.1:" + primary.port() + " is unreachable")
+                    .doesNotContain("replica 127.0.0.1:" + primary.port());
+        }
+    }
+
     @Test
     void theShortReportDoesNotSitOutTheFailover() {
         try (LocalDeployment group = LocalRedis.sentinel().downAfter(DETECTION).start()) {

@@ -8,6 +8,8 @@ import java.nio.charset.Charset;
 import java.nio.charset.CodingErrorAction;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
+import java.nio.file.FileAlreadyExistsException;
+import java.nio.file.FileSystemException;
 import java.nio.file.NoSuchFileException;
 
 /** Decodes a file in the encoding that its byte order mark names, or else as UTF-8. */
@@ -48,6 +50,24 @@ public final class FileText {
             return Message.of("topology.file.access-denied");
         }
         return Message.verbatim(String.valueOf(failure.getMessage()));
+    }
+
+    /** As {@link #describeFailure}, but names the file, for an operation on several. Some file exceptions have only a path as their message. */
+    public static String describeWithPath(Exception failure) {
+        if (failure instanceof NoSuchFileException missing) {
+            return missing.getFile() + " does not exist";
+        }
+        if (failure instanceof AccessDeniedException denied) {
+            return "permission denied for " + denied.getFile();
+        }
+        if (failure instanceof FileAlreadyExistsException existing) {
+            return existing.getFile() + " already exists";
+        }
+        if (failure instanceof CharacterCodingException) {
+            return "the file is not valid text";
+        }
+        boolean isOnlyAPath = failure instanceof FileSystemException other && other.getReason() == null;
+        return isOnlyAPath ? failure.toString() : Causes.message(failure);
     }
 
     private static boolean startsWith(byte[] bytes, int... prefix) {

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.file.VerifiedFile;
 import dev.lockstep.sync.internal.file.VerifiedServerData;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import dev.lockstep.sync.internal.rdb.SnapshotMetadata;
+import dev.lockstep.topology.internal.FileText;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -63,7 +64,7 @@ public final class AofFolderWriter {
             throw new InterruptedException();
         }
         return new OperatorNeededException(
-                "Cannot write to " + destination + ": " + BackupArchive.describeFailure(cause) + ". Choose another"
+                "Cannot write to " + destination + ": " + FileText.describeWithPath(cause) + ". Choose another"
                         + " directory",
                 cause);
     }

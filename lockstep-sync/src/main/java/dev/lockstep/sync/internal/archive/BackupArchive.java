@@ -4,8 +4,6 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.internal.FolderLock;
 import java.io.IOException;
 import java.nio.file.AccessDeniedException;
-import java.nio.file.FileSystemException;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -261,17 +259,5 @@ public final class BackupArchive implements AutoCloseable {
         try (lock) {
             removeSpools();
         }
-    }
-
-    /** Describes a failure for a message. The message of some file system exceptions is only a path. */
-    public static String describeFailure(Exception failure) {
-        String message = failure.getMessage();
-        if (failure instanceof FileSystemException fileError && fileError.getReason() == null) {
-            if (failure instanceof AccessDeniedException) {
-                return "permission denied for " + message;
-            }
-            return failure instanceof NoSuchFileException ? message + " does not exist" : failure.toString();
-        }
-        return message == null ? failure.toString() : message;
     }
 }

@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.archive.MomentLog;
 import dev.lockstep.sync.internal.archive.RecordedMoment;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.internal.FileText;
 import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
@@ -185,7 +186,7 @@ public final class BackupSupervisor {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            warn("Cannot write the backup's restore points: " + BackupArchive.describeFailure(e));
+            warn("Cannot write the backup's restore points: " + FileText.describeWithPath(e));
         }
     }
 
@@ -261,14 +262,14 @@ public final class BackupSupervisor {
             if (Thread.interrupted()) {
                 throw new InterruptedException();
             }
-            warn("Cannot delete, compress or upload a backup file: " + BackupArchive.describeFailure(e));
+            warn("Cannot delete, compress or upload a backup file: " + FileText.describeWithPath(e));
             return false;
         }
     }
 
     /** Returns why a restore point was not recorded, as a clause that can follow "because". */
     private static String reasonOf(Exception failure) {
-        String text = BackupArchive.describeFailure(failure);
+        String text = FileText.describeWithPath(failure);
         return failure instanceof IOException ? "the backup directory could not be written (" + text + ")" : text;
     }
 }

@@ -28,6 +28,7 @@ import dev.lockstep.sync.internal.spool.StreamStart;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
+import dev.lockstep.topology.internal.FileText;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -495,7 +496,7 @@ final class ShardRecorder {
     }
 
     private static String describeProblem(Exception failure) {
-        String text = BackupArchive.describeFailure(failure);
+        String text = FileText.describeWithPath(failure);
         if (failure instanceof DamagedRunException) {
             return "is taking a new snapshot, because " + text;
         }

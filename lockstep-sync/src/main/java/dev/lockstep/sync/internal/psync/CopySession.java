@@ -15,9 +15,8 @@ import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.topology.internal.FileText;
 import java.io.IOException;
-import java.nio.file.AccessDeniedException;
-import java.nio.file.NoSuchFileException;
 import java.util.BitSet;
 import java.util.Map;
 import java.util.function.Supplier;
@@ -105,21 +104,11 @@ record CopySession(
 
     static OperatorNeededException unusableSpool(int shardNumber, IOException cause) {
         return new OperatorNeededException(
-                "Cannot use the spool directory of source shard " + shardNumber + ": " + describe(cause)
+                "Cannot use the spool directory of source shard " + shardNumber + ": "
+                        + FileText.describeWithPath(cause)
                         + ". Fix the problem or delete the directory, and restart; missing data is fetched from"
                         + " the source again",
                 cause);
-    }
-
-    /** The message of these exceptions is usually only a path. */
-    private static String describe(IOException failure) {
-        if (failure instanceof NoSuchFileException missing) {
-            return missing.getFile() + " does not exist";
-        }
-        if (failure instanceof AccessDeniedException denied) {
-            return "permission denied for " + denied.getFile();
-        }
-        return String.valueOf(failure.getMessage());
     }
 
     /** The set, stored in the target, of the keys that may differ and must be copied again. */

@@ -11,9 +11,7 @@ import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
-import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
-import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -67,7 +65,8 @@ public final class TargetPin {
             return null;
         } catch (IOException e) {
             throw new OperatorNeededException(
-                    "Cannot read the --pin-target file " + file + ": " + describe(e) + ". Make sure that the target"
+                    "Cannot read the --pin-target file " + file + ": " + FileText.describeWithPath(e)
+                            + ". Make sure that the target"
                             + " address points to the right server, then delete the file",
                     e);
         }
@@ -144,7 +143,7 @@ public final class TargetPin {
             pinned = latest;
             saveFailed = false;
         } catch (IOException e) {
-            String message = "Cannot write the --pin-target file " + file + ": " + describe(e)
+            String message = "Cannot write the --pin-target file " + file + ": " + FileText.describeWithPath(e)
                     + ". Check the directory's permissions and free space, or choose another --spool";
             if (pinned == null) {
                 throw new OperatorNeededException(message, e);
@@ -169,14 +168,5 @@ public final class TargetPin {
             channel.force(true);
         }
         AtomicRename.rename(draft, file);
-    }
-
-    private static String describe(IOException failure) {
-        if (failure instanceof CharacterCodingException) {
-            return "it is not a text file";
-        }
-        return failure instanceof FileAlreadyExistsException
-                ? failure.getMessage() + " is not a directory"
-                : FileText.describeFailure(failure).toString();
     }
 }
