@@ -86,7 +86,8 @@ public final class ServerLoad {
         }
         List<Row> rows =
                 bySituationAndServer.values().stream().flatMap(List::stream).toList();
-        out.println("\n| Situation | Server | Clients | Connections | Commands/s | `INFO`/s | CPU (% of a core) |");
+        out.println(
+                "\n| Situation | Server | Clients | Connections | Commands/s | `INFO`/s | CPU (percent of a core) |");
         out.println("|---|---|---|---|---|---|---|");
         rows.forEach(row -> out.println(row.markdown()));
         return rows;

@@ -70,9 +70,9 @@ class EndpointCommandsIT {
                 LocalEndpoint.like(EndpointKind.ELASTICACHE).start(servers.primary())) {
             assertThat(calm("status", endpoint))
                     .containsPattern("replica +\\S+ +hidden +\\d+ B +\\d s ago")
-                    .contains("cannot provide: reads from replicas");
+                    .contains("Affected: reads from replicas");
             assertThat(calm("doctor", endpoint))
-                    .contains("does not support CONFIG GET", "cannot provide: reads from replicas")
+                    .contains("does not support CONFIG GET", "Affected: reads from replicas")
                     .containsPattern("reports it as in sync \\(.*users-differ");
 
             JsonNode status = json(Run.of("status", "--json", endpoint.uri()));

@@ -393,22 +393,6 @@ class RulesTest {
     }
 
     @Test
-    void a_cluster_that_stays_down_is_reported() {
-        Given given = Given.cluster()
-                .silentPrimary()
-                .shutOut()
-                .node(
-                        "a 10.0.0.3:6379@16379 myself,slave b 0 0 1 connected",
-                        "b 10.0.0.1:6379@16379 master,fail - 1 1 1 disconnected 0-16383");
-
-        assertThat(given.cure("no-primary")).startsWith("Automatic failover is not possible");
-        assertThat(given.found())
-                .filteredOn(finding -> finding.code().equals("cluster-down"))
-                .singleElement()
-                .matches(finding -> !finding.awaitsFailover());
-    }
-
-    @Test
     void no_node_is_forgotten_while_a_primary_is_down() {
         String map = "a 10.0.0.2:6379@16379 myself,master - 0 0 1 connected 0-16383 [7->-b]";
         assertThat(Given.cluster().silentPrimary().node(map).cure("open-slots"))

@@ -248,7 +248,7 @@ class GreenIT {
             assertThat(alarms("new-process"))
                     .singleElement()
                     .asString()
-                    .contains("127.0.0.1:" + successor.port() + " was promoted to primary");
+                    .contains("127.0.0.1:" + successor.port() + " has replaced");
         }
     }
 }

@@ -131,8 +131,8 @@ public final class ConfigOption {
                 throw invalid(
                         entry,
                         suggestions.isEmpty()
-                                ? "is unknown.  Valid options: " + String.join(", ", keys.keySet())
-                                : "is unknown.  Did you mean " + String.join(" or ", suggestions) + "?");
+                                ? "is unknown. Valid options: " + String.join(", ", keys.keySet())
+                                : "is unknown. Did you mean " + String.join(" or ", suggestions) + "?");
             }
             if (seen.put(argument, entry) != null) {
                 throw invalid(

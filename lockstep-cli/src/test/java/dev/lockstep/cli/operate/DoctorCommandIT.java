@@ -21,7 +21,7 @@ class DoctorCommandIT {
         try (LocalDeployment group = LocalRedis.sentinel().password("s3cret").start()) {
             Run well = Run.of("doctor", group.uri());
             assertThat(well.out())
-                    .startsWith(group.maskedUri())
+                    .startsWith('"' + group.maskedUri() + '"')
                     .contains("6 servers answered: 0 errors, 0 warnings", "NOTE  loss-now")
                     .doesNotContain("s3cret", "Not checked");
             assertThat(well.code()).isZero();

@@ -125,6 +125,19 @@ class FailoverAdviceIT {
         }
     }
 
+    @Tag("long")
+    @Test
+    void aClusterThatCannotFailOverIsReportedAsDown() {
+        try (LocalDeployment cluster = LocalRedis.cluster().replicas(0).start()) {
+            cluster.primary(0).kill();
+
+            await().atMost(DETECTION)
+                    .untilAsserted(() -> assertThat(Run.of("doctor", "--format", "short", uri(cluster))
+                                    .out())
+                            .contains("Automatic failover is not possible", "ERROR cluster-down"));
+        }
+    }
+
     @Test
     void theShortReportDoesNotSitOutTheFailover() {
         try (LocalDeployment group = LocalRedis.sentinel().downAfter(DETECTION).start()) {

@@ -68,7 +68,8 @@ class EarlyBeansIT {
     @Test
     void aBeanThatSpringDoesNotProxyIsNamed() {
         try (ConfigurableApplicationContext shop = start(First.class)) {
-            assertThat(LockstepHealth.of(shop).details().get("bean prices")).contains("[prices]", "ObjectProvider");
+            assertThat(LockstepHealth.of(shop).details().get("bean prices"))
+                    .contains("its caches (prices)", "ObjectProvider");
         }
     }
 }

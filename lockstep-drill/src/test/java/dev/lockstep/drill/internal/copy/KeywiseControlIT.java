@@ -44,7 +44,7 @@ class KeywiseControlIT {
             assertThat(judgement.verdict().reasons())
                     .singleElement()
                     .asString()
-                    .startsWith("values read from the target that the source never had: 1,")
+                    .startsWith("values read from the target that the source never had: 1 (")
                     .endsWith("witness:1 was [1] in the target, a value that the source never had");
         }
     }

@@ -35,7 +35,7 @@ public final class CutOverChecks {
 
     private static final String NO_PAUSE_ADVICE =
             "stop the writers yourself and add --writes-stopped. For a shorter downtime, run sync without"
-                    + " --cut-over and use lockstep cut-over, which tells you when to stop them";
+                    + " --cut-over and use lockstep cut-over --to TARGET, which tells you when to stop them";
 
     private final ServerAccess source;
     private final ServerAccess target;

@@ -145,7 +145,8 @@ class StalenessMonitorIT implements BackupListener {
             Sync first = follow(settings.member(new Member(0, 2)));
             try (first) {
                 follow(settings.member(new Member(1, 2))).close();
-                assertThat(reasonAfter(30)).contains("sync --copy-name shop --member 1/2", "lockstep:ck:shop:");
+                assertThat(reasonAfter(30))
+                        .contains("Start it again with --copy-name shop --member 1/2", "lockstep:ck:shop:");
             }
             Sync only = follow(settings);
             try (only) {

@@ -32,7 +32,7 @@ class SlotAssignmentTest {
         assertThat(SlotAssignment.parse(STORED.replace("5f0c", "ended"))).isEqualTo(deal.asEnded());
         assertThat(deal.describeMismatch(new Member(2, 3), new CopyOptions())).isNull();
         assertThat(deal.describeMismatch(new Member(2, 3), new CopyOptions().with(next -> next.way = Way.KEY_BY_KEY)))
-                .contains("way: auto", "--member 2/3 has (keys: everything; way: key-by-key)");
+                .contains("way: auto", "(--member 2/3) uses \"keys: everything; way: key-by-key\"");
     }
 
     @ParameterizedTest
