@@ -14,6 +14,10 @@ import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -21,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.FutureTask;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -52,6 +57,23 @@ class PromotionIT {
     private static Sync takingOrders(Sync sync, LocalDeployment source, LocalDeployment target) {
         sync.acceptOrders(Verify.between(at(source), at(target)), CutOverListener.NONE);
         return sync;
+    }
+
+    /** Waits until a later write is in the spool. Killing the source loses what it has not sent yet. */
+    private void awaitSpooled(LocalDeployment source) {
+        await().atMost(BOUND).until(() -> {
+            source.primary().command("SET", "spooled-marker", "1");
+            try (Stream<Path> files = Files.walk(spool)) {
+                for (Path file : files.filter(Files::isRegularFile).toList()) {
+                    if (Files.readString(file, StandardCharsets.ISO_8859_1).contains("spooled-marker")) {
+                        return true;
+                    }
+                }
+                return false;
+            } catch (NoSuchFileException | UncheckedIOException e) {
+                return false; // a file was replaced meanwhile
+            }
+        });
     }
 
     /** Three commands for each number. Valkey's deletions need the source's slots to be told from a migration's cleanup. */
@@ -497,6 +519,7 @@ class PromotionIT {
             target.primary().command("CONFIG", "SET", setting, value);
             Copies.fill(source, "key:", 1_000, 10_000);
             Copies.awaitTrouble(sync, BOUND, error);
+            awaitSpooled(source);
             source.primary().kill();
             Promotion promotion = Promotion.of(at(target)).acceptIncomplete(true);
 
