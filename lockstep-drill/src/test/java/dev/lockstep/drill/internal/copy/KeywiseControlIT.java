@@ -45,7 +45,7 @@ class KeywiseControlIT {
                     .singleElement()
                     .asString()
                     .startsWith("values read from the target that the source never had: 1 (")
-                    .endsWith("witness:1 was [1] in the target, a value that the source never had");
+                    .endsWith("witness:1 was [1] in the target, a value that the source never had)");
         }
     }
 
