@@ -13,7 +13,7 @@ final class SentinelForecast {
     private static final long IN_FLIGHT_MILLIS = 1_000;
 
     /** The time that a sentinel needs at most to start a failover, or to learn the result of another's. */
-    private static final long START_MILLIS = 3_000;
+    private static final long FAILOVER_START_MILLIS = 3_000;
 
     private static final long WRONG_ROLE_GRACE_MILLIS = 20_000;
     private static final long TILT_SECONDS = 30;
@@ -96,19 +96,12 @@ final class SentinelForecast {
                 .max();
         long lateMillis = agreedMillis.orElse(-detectionMillis);
         // A sentinel starts a failover as soon as the quorum agrees, unless it is waiting to retry one.
-        boolean awaitsRetry =
-                !inProgress && sentinels.size() >= facts.electorate().known() && agreedMillis.orElse(0) > START_MILLIS;
+        boolean awaitsRetry = !inProgress
+                && sentinels.size() >= facts.electorate().known()
+                && agreedMillis.orElse(0) > FAILOVER_START_MILLIS;
         if (lateMillis <= FailoverForecast.OVERDUE_MILLIS && !awaitsRetry) {
             return FailoverForecast.withoutCandidate(shard)
-                    .or(() -> unsyncedCandidates(shard)
-                            .map(warning -> new FailoverForecast(
-                                    FailoverForecast.Kind.LOSES_DATA,
-                                    Message.join(
-                                            Separator.PERIOD,
-                                            Message.of(
-                                                    "doctor.failover.sentinel.eta",
-                                                    FailoverForecast.secondsUntilPromotion(detectionMillis)),
-                                            warning))))
+                    .or(() -> unsyncedReplicaWarning(shard).map(warning -> losesData(detectionMillis, warning)))
                     .or(() -> Optional.of(expected(facts, quorum, inProgress, detectionMillis)));
         }
         if (agreedMillis.isEmpty() && sentinels.size() < quorum) {
@@ -118,7 +111,7 @@ final class SentinelForecast {
         Message detail = Message.join(
                 Separator.PERIOD,
                 Message.of("doctor.failover.sentinel.retry", retrySeconds),
-                unsyncedCandidates(shard).orElse(Message.EMPTY));
+                unsyncedReplicaWarning(shard).orElse(Message.EMPTY));
         return FailoverForecast.withoutCandidate(shard)
                 .or(() -> Optional.of(FailoverForecast.overdue(lateMillis, detail)));
     }
@@ -136,24 +129,27 @@ final class SentinelForecast {
         long limitMillis = master.number("s-down-time", 0)
                 + 10 * master.number(Sentinel.DOWN_AFTER, 0)
                 + FailoverForecast.LINK_SLACK_MILLIS;
+        List<Server> candidates = shard.promotableReplicas();
         return hasFlag(sentinel, "s_down")
-                && FailoverForecast.withoutCandidate(shard).isEmpty()
-                && shard.replicas().stream()
-                        .filter(replica ->
-                                replica.node().reachable() && replica.node().promotable())
+                && !candidates.isEmpty()
+                && candidates.stream()
                         .allMatch(replica ->
                                 1_000 * replica.info().number("master_link_down_since_seconds", 0) > limitMillis);
     }
 
     /** Unlike a cluster, sentinels promote a replica that has not synced since it started. */
-    private static Optional<Message> unsyncedCandidates(ShardServers shard) {
-        List<Server> candidates = shard.replicas().stream()
-                .filter(replica -> replica.node().reachable() && replica.node().promotable())
-                .toList();
+    private static Optional<Message> unsyncedReplicaWarning(ShardServers shard) {
+        List<Server> candidates = shard.promotableReplicas();
         long keys = candidates.stream().mapToLong(Server::keys).max().orElse(0);
         return candidates.stream().allMatch(Server::hasNeverSynced)
                 ? Optional.of(Message.of("doctor.failover.sentinel.unsynced", Server.formatKeys(Math.max(0, keys))))
                 : Optional.empty();
+    }
+
+    private static FailoverForecast losesData(long detectionMillis, Message warning) {
+        Message eta =
+                Message.of("doctor.failover.sentinel.eta", FailoverForecast.secondsUntilPromotion(detectionMillis));
+        return new FailoverForecast(FailoverForecast.Kind.LOSES_DATA, Message.join(Separator.PERIOD, eta, warning));
     }
 
     private static FailoverForecast expected(

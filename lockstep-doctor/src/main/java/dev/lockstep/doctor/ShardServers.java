@@ -37,6 +37,13 @@ record ShardServers(Shard shard, @Nullable Server primary, List<Server> replicas
         return fullSyncs() > replicas.size() + 1;
     }
 
+    /** The reachable replicas that a failover may promote. */
+    List<Server> promotableReplicas() {
+        return replicas.stream()
+                .filter(replica -> replica.node().reachable() && replica.node().promotable())
+                .toList();
+    }
+
     boolean hasReachablePrimary() {
         return primary != null && primary.node().reachable();
     }
