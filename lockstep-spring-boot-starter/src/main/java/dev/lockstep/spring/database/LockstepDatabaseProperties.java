@@ -209,6 +209,7 @@ public record LockstepDatabaseProperties(
      * @param password Password of the user that reads the change log.
      * @param maxSlotWalSize How much WAL a follower's replication slot may retain on PostgreSQL before it is dropped. At least 16MB.
      * @param tables The tables on which caches with follow=auto may depend, such as product or sys_*. If not set, those of the publication lockstep on PostgreSQL, and of the default schema on MySQL.
+     * @param dataSource Settings for one of several databases, keyed by the name of its DataSource bean.
      */
     public record Follow(
             @DefaultValue("10s") Duration bound,
@@ -216,11 +217,24 @@ public record LockstepDatabaseProperties(
             @Nullable String username,
             @Nullable String password,
             @DefaultValue("1GB") DataSize maxSlotWalSize,
-            @DefaultValue List<String> tables) {
+            @DefaultValue List<String> tables,
+            @DefaultValue Map<String, FollowedDataSource> dataSource) {
 
         @ConstructorBinding
         public Follow {
             tables = List.copyOf(tables);
+            dataSource = Map.copyOf(dataSource);
+        }
+
+        /** With the same settings for every DataSource. */
+        public Follow(
+                Duration bound,
+                @Nullable String url,
+                @Nullable String username,
+                @Nullable String password,
+                DataSize maxSlotWalSize,
+                List<String> tables) {
+            this(bound, url, username, password, maxSlotWalSize, tables, Map.of());
         }
 
         /** With the default tables. */
@@ -242,6 +256,31 @@ public record LockstepDatabaseProperties(
         @Override
         public String toString() {
             return "Follow[bound=" + bound + ", username=" + username + "]";
+        }
+    }
+
+    /**
+     * How caches follow the change log of one DataSource.
+     *
+     * @param url Replaces lockstep.follow.url for the DataSource bean NAME.
+     * @param username Replaces lockstep.follow.username and its password for that DataSource.
+     * @param password Replaces lockstep.follow.password for that DataSource.
+     * @param tables Replaces lockstep.follow.tables for that DataSource.
+     */
+    public record FollowedDataSource(
+            @Nullable String url,
+            @Nullable String username,
+            @Nullable String password,
+            @DefaultValue List<String> tables) {
+
+        public FollowedDataSource {
+            tables = List.copyOf(tables);
+        }
+
+        /** Omits the password, and the URL, which may also contain a password. */
+        @Override
+        public String toString() {
+            return "FollowedDataSource[username=" + username + "]";
         }
     }
 }

@@ -22,6 +22,7 @@ import dev.lockstep.spring.internal.group.CacheGroup;
 import dev.lockstep.spring.internal.group.CacheOpener;
 import dev.lockstep.spring.internal.group.KeyResolver;
 import dev.lockstep.spring.internal.group.ValueSource;
+import dev.lockstep.spring.internal.jdbc.FollowSettings;
 import dev.lockstep.spring.internal.jdbc.ValueSources;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -35,6 +36,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -204,6 +206,18 @@ public final class DatabaseCaches
         if (!properties.follow().tables().isEmpty()
                 && properties.cache().values().stream().noneMatch(Named::followsAuto)) {
             ineffective.put("lockstep.follow.tables", "no cache has follow=auto");
+        }
+        List<String> followed = groups.values().stream()
+                .filter(group -> !group.settings.follow().isEmpty())
+                .flatMap(group -> Stream.ofNullable(sources.dataSourceNameOf(group)))
+                .distinct()
+                .toList();
+        for (String name : properties.follow().dataSource().keySet()) {
+            if (followed.stream().noneMatch(bean -> FollowSettings.matches(name, bean))) {
+                ineffective.put(
+                        "lockstep.follow.data-source." + name,
+                        "no cache follows a DataSource of that name, only " + followed);
+            }
         }
         return ineffective;
     }

@@ -3,6 +3,7 @@ package dev.lockstep.spring.internal.jdbc;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Follow;
+import dev.lockstep.spring.database.LockstepDatabaseProperties.FollowedDataSource;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.internal.ExtendedManagers;
 import dev.lockstep.spring.internal.group.CacheGroup;
@@ -90,14 +91,15 @@ public final class ValueSources implements AutoCloseable {
             throw new IllegalStateException(missingDataSourceMessage(group, beanNames));
         }
         DataSource dataSource = JdbcSource.unwrapTransactionAware(beans.getBean(name, DataSource.class));
+        FollowedDataSource follow = FollowSettings.of(followSettings, name);
         CachedDatabase cachedDatabase = cachedDatabases.computeIfAbsent(
                 dataSource,
                 any -> CachedDatabase.of(lockstep(), any)
-                        .followAs(followSettings.url(), followSettings.username(), followSettings.password())
+                        .followAs(follow.url(), follow.username(), follow.password())
                         .maxSlotWalBytes(followSettings.maxSlotWalSize().toBytes()));
         if (group.settings.followsAuto()) {
             try {
-                cachedDatabase.followTables(String.join(",", followSettings.tables()));
+                cachedDatabase.followTables(String.join(",", follow.tables()));
             } catch (IllegalArgumentException e) {
                 throw new IllegalStateException("lockstep.follow.tables: " + e.getMessage(), e);
             }

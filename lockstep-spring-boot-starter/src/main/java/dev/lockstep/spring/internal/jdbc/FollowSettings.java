@@ -1,0 +1,31 @@
+package dev.lockstep.spring.internal.jdbc;
+
+import dev.lockstep.spring.database.LockstepDatabaseProperties.Follow;
+import dev.lockstep.spring.database.LockstepDatabaseProperties.FollowedDataSource;
+import java.util.Map;
+
+/** Resolves {@code lockstep.follow.*} for one DataSource. */
+public final class FollowSettings {
+
+    private FollowSettings() {}
+
+    /** The DataSource's own settings, and the common ones where it has none. */
+    static FollowedDataSource of(Follow common, String beanName) {
+        FollowedDataSource own = common.dataSource().entrySet().stream()
+                .filter(entry -> matches(entry.getKey(), beanName))
+                .map(Map.Entry::getValue)
+                .findAny()
+                .orElse(new FollowedDataSource(null, null, null, common.tables()));
+        return new FollowedDataSource(
+                own.url() != null ? own.url() : common.url(),
+                own.username() != null ? own.username() : common.username(),
+                // The common password belongs to the common user.
+                own.password() != null || own.username() != null ? own.password() : common.password(),
+                own.tables().isEmpty() ? common.tables() : own.tables());
+    }
+
+    /** Ignores case, dashes and underscores, since environment variables lose them. */
+    public static boolean matches(String key, String beanName) {
+        return key.replaceAll("[-_]", "").equalsIgnoreCase(beanName.replaceAll("[-_]", ""));
+    }
+}
