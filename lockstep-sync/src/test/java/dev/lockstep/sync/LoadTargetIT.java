@@ -13,6 +13,7 @@ import dev.lockstep.local.LocalRedisExtension;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.sink.ExpiryGrace;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.ByteArrayOutputStream;
@@ -108,7 +109,7 @@ class LoadTargetIT {
     @ValueSource(booleans = {false, true})
     void everyExpiryTimeComesBack(boolean asThen) throws Exception {
         assumeTrue(Releases.knows(target, "HPEXPIREAT"));
-        List<Long> ofKeys = List.of(SOON, SOON * 1000, SOON + (1L << 50), (1L << 62) - 5, Long.MAX_VALUE);
+        List<Long> ofKeys = List.of(SOON, SOON * 1000, SOON + (3L << 49), (1L << 62) - 5, Long.MAX_VALUE);
         List<Long> ofFields = List.of(SOON, SOON + (1L << 43), SOON + (1L << 45), (1L << 46) - 2, (1L << 46) - 1);
         List<String> lines = new ArrayList<>();
         for (int i = 0; i < ofKeys.size(); i++) {
@@ -142,6 +143,20 @@ class LoadTargetIT {
                         .isEqualTo(List.of(Math.min((1L << 46) - 1, ofFields.get(i) + later)));
             }
         }
+    }
+
+    @Test
+    void theFilesOfALaggingStandbyGiveTrueExpiryTimes() throws Exception {
+        assumeTrue(Releases.knows(target, "PEXPIRETIME"));
+        long withGrace = SOON + ExpiryGrace.GRACE_MILLIS;
+        server.command("SET", "saved", "1", "PXAT", "" + withGrace);
+
+        Load.from(saved("SET written 1 PXAT " + withGrace))
+                .to(Deployment.parse(Copies.slow(target.uri())))
+                .run();
+
+        assertThat(server.command("PEXPIRETIME", "saved")).isEqualTo(SOON);
+        assertThat(server.command("PEXPIRETIME", "written")).isEqualTo(SOON);
     }
 
     private static ServerFiles files(Path file, @Nullable BitSet slots, BitSet importing) {

@@ -86,7 +86,7 @@ class MembersIT {
                                 settings.member(new Member(2, 3)),
                                 "as one of 2 sync processes, but this process has --member 2/3",
                                 second.exclude("counter:1"),
-                                "member 1/2 has (keys: databases=all exclude=counter:1",
+                                "(--member 1/2) uses \"keys: databases=all exclude=counter:1",
                                 Copies.slow(other, target, spool).member(new Member(1, 2)),
                                 "from another source")
                         .forEach((misfit, words) -> {
