@@ -80,7 +80,7 @@ class SwitchoverAdviceIT {
             assertThat(refusal(servers.uri())).contains("WRONGPASS", "ACL SETUSER");
 
             servers.replicas().forEach(replica -> replica.command(user.split(" ")));
-            assertThat(refusal(servers.uri())).contains("psync", "ACL SETUSER");
+            assertThat(refusal(servers.uri())).containsIgnoringCase("PSYNC").contains("ACL SETUSER");
 
             servers.replicas().forEach(replica -> replica.command((user + " +psync").split(" ")));
             LocalServer old = servers.primary();
