@@ -433,10 +433,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     @Override
     public void onStreamData(ByteBuf bytes) throws IOException {
-        Generation current = generation();
-        current.append(bytes);
-        current.arrivals()
-                .onReceived(current.endOffset(), settings.wallClockMillis().getAsLong());
+        generation().append(bytes, settings.wallClockMillis().getAsLong());
     }
 
     private void tick() {

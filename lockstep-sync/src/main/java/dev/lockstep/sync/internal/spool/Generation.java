@@ -168,8 +168,10 @@ public final class Generation {
         return stream.recoveryWarnings();
     }
 
-    /** Takes bytes of the stream; see {@link StreamLog#append}. */
-    public void append(ByteBuf bytes) throws IOException {
+    /** Takes bytes of the stream, and records their arrival time; see {@link StreamLog#append}. */
+    public void append(ByteBuf bytes, long nowMillis) throws IOException {
+        // The time comes first, since a reader that finds none has to repair each key with a relative TTL.
+        arrivals.onReceived(stream.end() + bytes.readableBytes(), nowMillis);
         try {
             stream.append(bytes);
         } catch (IOException e) {

@@ -14,6 +14,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
@@ -32,7 +33,7 @@ class SpoolTest {
     Path folder;
 
     private static void append(Generation generation, String text) throws IOException {
-        generation.append(Unpooled.copiedBuffer(text, StandardCharsets.US_ASCII));
+        generation.append(Unpooled.copiedBuffer(text, StandardCharsets.US_ASCII), 1_000);
     }
 
     private static SnapshotFile snapshot(Generation generation) {
@@ -97,6 +98,34 @@ class SpoolTest {
             assertThat(current(spool).snapshot()).isNull();
             assertThat(current(spool).canContinue()).isTrue();
             assertThat(stream(current(spool))).isEqualTo("stream");
+        }
+    }
+
+    @Test
+    void readableBytesHaveAnArrivalTime() throws Exception {
+        try (Spool spool = Spool.open(folder, LIMITS)) {
+            Generation generation = copy(spool, OLD, "REDIS0011");
+            generation.arrivals().onConnected(100, 100, 1_000);
+            append(generation, "x");
+            FutureTask<Void> writer = new FutureTask<>(() -> {
+                for (int i = 0; i < 5_000; i++) {
+                    append(generation, "x");
+                }
+                return null;
+            });
+            new Thread(writer).start();
+
+            boolean isAlwaysKnown = true;
+            while (!writer.isDone()) {
+                isAlwaysKnown &= generation
+                        .arrivals()
+                        .partAt(generation.endOffset())
+                        .arrivalMillis()
+                        .isPresent();
+            }
+            writer.get();
+
+            assertThat(isAlwaysKnown).isTrue();
         }
     }
 
@@ -326,7 +355,7 @@ class SpoolTest {
     void whatIsAppliedIsFreedByTheSecondRelease() throws IOException {
         try (Spool spool = Spool.open(folder, SpoolLimits.of(8L << 30))) {
             Generation generation = spool.beginStream(new StreamStart(OLD, 0, 0));
-            generation.append(Unpooled.wrappedBuffer(new byte[30 << 20]));
+            generation.append(Unpooled.wrappedBuffer(new byte[30 << 20]), 1_000);
 
             generation.release(generation.endOffset());
             assertThat(generation.contains(OLD, 0))
@@ -354,7 +383,7 @@ class SpoolTest {
         try (Spool spool = Spool.open(folder, SpoolLimits.of(8L << 30))) {
             Generation generation = spool.beginStream(new StreamStart(OLD, 0, 0));
             for (int i = 0; i < 80; i++) {
-                generation.append(Unpooled.wrappedBuffer(new byte[1 << 20]));
+                generation.append(Unpooled.wrappedBuffer(new byte[1 << 20]), 1_000);
                 generation.release(generation.endOffset());
             }
             assertThat(spool.usedBytes()).isBetween(64L << 20, 69L << 20);
