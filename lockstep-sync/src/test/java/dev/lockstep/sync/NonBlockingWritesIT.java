@@ -193,7 +193,10 @@ class NonBlockingWritesIT {
             target.primary()
                     .command(
                             "CONFIG", "SET", "maxmemory", "" + (counter(target.primary(), "used_memory:") + (5 << 20)));
-            eval(source, "redis.call('RESTORE', 'rank', 3600000, redis.call('DUMP', 'rank'), 'REPLACE')");
+            // Redis 6 would replicate a relative TTL, which after a silent second is repaired by another RESTORE.
+            eval(
+                    source,
+                    "redis.call('RESTORE', 'rank', '4000000000000', redis.call('DUMP', 'rank'), 'REPLACE', 'ABSTTL')");
             awaitApplied(sync, target);
 
             assertThat(restores(target.primary())).isOne();
@@ -255,15 +258,16 @@ class NonBlockingWritesIT {
     @Test
     void aTargetThatFillsUpDuringThePiecesGetsARestore() throws Exception {
         fill(source, "rank");
+        long valueBytes = (Long) source.primary().command("MEMORY", "USAGE", "rank", "SAMPLES", "0");
         // The old value appears after the check for memory, so only the error can cause the fallback.
         List<String> warnings = new CopyOnWriteArrayList<>();
         try (Sync sync = copy().bytesPerSecond(300_000)
                 .listener(Releases.collecting(warnings))
                 .start()) {
             await().atMost(BOUND).until(() -> !((List<?>) target.primary().command("KEYS", "*:part")).isEmpty());
-            long maxBytes =
-                    counter(target.primary(), "used_memory:") + counter(source.primary(), "used_memory:") + (4 << 20);
             target.primary().command("SETRANGE", "rank", "" + (9 << 20), "x");
+            // Room for the payload of a RESTORE, but not for the value.
+            long maxBytes = counter(target.primary(), "used_memory:") + valueBytes * 3 / 4;
             target.primary().command("CONFIG", "SET", "maxmemory", "" + maxBytes);
             Copies.awaitInStep(sync, BOUND);
 
