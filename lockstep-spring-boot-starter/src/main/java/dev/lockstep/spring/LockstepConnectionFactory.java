@@ -32,6 +32,8 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -84,6 +86,8 @@ public class LockstepConnectionFactory extends FactorySettings {
     private final TokenPartMatcher tokenMatcher;
 
     private final FactoryInternals internals = new Internals();
+    private final AtomicReference<CompletableFuture<?>> backgroundWork =
+            new AtomicReference<>(CompletableFuture.completedFuture(null));
 
     private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> sharedReactiveConnection;
     private volatile @Nullable KeyCommandListener keyCommandListener;
@@ -320,6 +324,15 @@ public class LockstepConnectionFactory extends FactorySettings {
     }
 
     @Override
+    public void stop() {
+        CompletableFuture.allOf(backgroundWork.get())
+                .orTimeout(deployment.timeout().toNanos(), TimeUnit.NANOSECONDS)
+                .exceptionally(failure -> null) // the work reports its own failure
+                .join();
+        super.stop();
+    }
+
+    @Override
     public void destroy() {
         super.destroy();
         primaryAwaiter.close();
@@ -361,6 +374,11 @@ public class LockstepConnectionFactory extends FactorySettings {
         public ViewConnections connections(Session session, boolean replicasAllowed) {
             return new ViewConnections(
                     replicasAllowed ? views.forSession(session) : views.onPrimary(session), blockingTimeout);
+        }
+
+        @Override
+        public void delayStopUntil(CompletableFuture<?> work) {
+            backgroundWork.accumulateAndGet(work, CompletableFuture::allOf);
         }
     }
 

@@ -1,6 +1,7 @@
 package dev.lockstep.spring.cache;
 
 import dev.lockstep.client.OutcomeUnknownException;
+import dev.lockstep.client.RefusedException;
 import dev.lockstep.client.Session;
 import dev.lockstep.client.Tracked;
 import dev.lockstep.spring.LockstepConnectionFactory;
@@ -10,17 +11,19 @@ import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.Expiries;
 import dev.lockstep.spring.internal.PinnedKeyCache;
 import dev.lockstep.spring.internal.ValueLoaders;
+import dev.lockstep.topology.internal.Causes;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.cache.support.SimpleValueWrapper;
 import org.springframework.data.redis.cache.CacheStatisticsCollector;
 import org.springframework.data.redis.cache.RedisCache;
@@ -51,6 +54,8 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
             ClearStrategy clearStrategy,
             OutageTracker outages,
             SharedLoads loads) {}
+
+    private static final Logger log = LoggerFactory.getLogger(LockstepCache.class);
 
     private static final CompletableFuture<@Nullable Void> DONE = CompletableFuture.completedFuture(null);
 
@@ -338,6 +343,9 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         // The miss may have come from a replica while the primary is down.
         boolean isFill = followsMiss && blocking && context.factory().readsFromReplicas();
         CacheCommand<Void> storage = storage(redisKey, bytes, Expiries.of(this, key, value), blocking);
+        if (!followsMiss) { // a loaded value may be older than a clear
+            storage = pendingChanges.afterClears(redisKey, storage);
+        }
         finish(
                 redisKey,
                 bytes,
@@ -429,7 +437,20 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     public boolean evictIfPresent(Object key) {
         byte[] redisKey = redisKeyOf(key);
         supersede(redisKey);
-        return evictBlocking(redisKey, removal(redisKey, true));
+        try {
+            return evictBlocking(redisKey, removal(redisKey, true));
+        } catch (RuntimeException e) {
+            throwUnlessRefusedOnEventLoop(e);
+            evict(key);
+            return false;
+        }
+    }
+
+    /** The client refuses to block the event loop that serves its connection. */
+    private void throwUnlessRefusedOnEventLoop(RuntimeException failure) {
+        if (mayBlock() || Causes.find(failure, RefusedException.class) == null) {
+            throw failure;
+        }
     }
 
     /** Runs a blocking removal, and returns whether the entry is known to have existed. */
@@ -491,24 +512,23 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     }
 
     private void clear(CacheScope scope) {
+        supersedeAll(scope);
         if (mayBlock()) {
-            invalidate(scope);
+            removeEverywhere(scope);
             return;
         }
-        context.loads().supersedeAll(scope);
         pendingChanges.startClear(scope);
-        try {
-            BlockingThreads.EXECUTOR.execute(() -> {
-                try {
-                    invalidate(scope);
-                } finally {
+        CompletableFuture<?> removed = DONE.thenRunAsync(() -> removeEverywhere(scope), BlockingThreads.EXECUTOR)
+                .whenComplete((result, failure) -> {
                     pendingChanges.endClear(scope);
-                }
-            });
-        } catch (RejectedExecutionException e) {
-            pendingChanges.endClear(scope);
-            throw e;
-        }
+                    if (failure != null) {
+                        log.warn(
+                                "Cannot clear the cache '{}', so it may return stale values. Clear it again. Cause: {}",
+                                getName(),
+                                OutageTracker.reasonOf(failure));
+                    }
+                });
+        context.factory().internals().delayStopUntil(removed);
     }
 
     @Override
@@ -520,13 +540,23 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
 
     @Override
     public boolean invalidate() {
-        invalidate(scope());
+        CacheScope scope = scope();
+        supersedeAll(scope);
+        try {
+            removeEverywhere(scope);
+        } catch (RuntimeException e) {
+            throwUnlessRefusedOnEventLoop(e);
+            clear(scope);
+        }
         return false; // it is not known whether there were entries
     }
 
-    private void invalidate(CacheScope scope) {
+    private void supersedeAll(CacheScope scope) {
         context.loads().supersedeAll(scope);
         pendingChanges.supersedeAll();
+    }
+
+    private void removeEverywhere(CacheScope scope) {
         outages.clear(scope);
         evictAllNear(scope);
     }
@@ -564,6 +594,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         ScanRemoval scan = new ScanRemoval(
                 context.factory(),
                 scope.patternBytes(),
+                pendingChanges::wasPutSinceClear,
                 count -> context.statistics().incDeletesBy(getName(), count));
         return () -> {
             if (context.clearStrategy() != ClearStrategy.CUSTOM && !scope.hasWildcardPrefix()) {

@@ -19,6 +19,8 @@ final class PendingChanges {
 
     private final Map<ByteBuffer, Change> byKey = new ConcurrentHashMap<>();
     private final Map<String, Integer> clearsByPrefix = new ConcurrentHashMap<>();
+    /** The puts since the latest clear began in the background. A future tells whether its put has succeeded. */
+    private final Map<ByteBuffer, CompletableFuture<Boolean>> putsSinceClear = new ConcurrentHashMap<>();
 
     void add(byte[] key, Change change) {
         ByteBuffer wrappedKey = ByteBuffer.wrap(key);
@@ -33,9 +35,46 @@ final class PendingChanges {
 
     void endClear(CacheScope scope) {
         clearsByPrefix.computeIfPresent(scope.prefix(), (prefix, count) -> count == 1 ? null : count - 1);
+        if (clearsByPrefix.isEmpty()) {
+            putsSinceClear.clear();
+        }
+    }
+
+    /** Returns a put whose value outlasts the clears that are running. */
+    CacheCommand<Void> afterClears(byte[] key, CacheCommand<Void> put) {
+        if (!hasRunningClear(key)) {
+            return put;
+        }
+        return timeout -> {
+            ByteBuffer wrappedKey = ByteBuffer.wrap(key);
+            CompletableFuture<Boolean> isStored = new CompletableFuture<>();
+            putsSinceClear.put(wrappedKey, isStored);
+            return CompletableFuture.completedFuture(put)
+                    .thenCompose(command -> command.send(timeout))
+                    .whenComplete((result, failure) -> {
+                        if (failure != null) {
+                            putsSinceClear.remove(wrappedKey, isStored);
+                        }
+                        isStored.complete(failure == null);
+                    });
+        };
+    }
+
+    /** Whether a clear should leave this key alone. Waits for a put of the key that is in flight. */
+    boolean wasPutSinceClear(byte[] key) {
+        CompletableFuture<Boolean> isStored = putsSinceClear.get(ByteBuffer.wrap(key));
+        return isStored != null && isStored.join();
     }
 
     boolean isBeingCleared(byte[] key) {
+        if (!hasRunningClear(key)) {
+            return false;
+        }
+        CompletableFuture<Boolean> isStored = putsSinceClear.get(ByteBuffer.wrap(key));
+        return isStored == null || !isStored.getNow(false);
+    }
+
+    private boolean hasRunningClear(byte[] key) {
         return !clearsByPrefix.isEmpty()
                 && clearsByPrefix.keySet().stream().anyMatch(CacheScope.textOf(key)::startsWith);
     }
@@ -50,10 +89,12 @@ final class PendingChanges {
 
     /** A later change of the key makes the pending one read as a miss. */
     void supersede(byte[] key) {
+        putsSinceClear.remove(ByteBuffer.wrap(key));
         byKey.computeIfPresent(ByteBuffer.wrap(key), (wrappedKey, change) -> asEviction(change));
     }
 
     void supersedeAll() {
+        putsSinceClear.clear();
         byKey.replaceAll((wrappedKey, change) -> asEviction(change));
     }
 

@@ -8,6 +8,7 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.Tenant;
 import io.lettuce.core.api.sync.RedisCommands;
 import java.nio.charset.StandardCharsets;
@@ -184,6 +185,51 @@ class EmptyingIT {
                     mayDelete.complete(null);
                 }
                 awaitUse(prices);
+            });
+        }
+    }
+
+    @Test
+    void putsAfterAClearFromAnEventLoopAreKeptAndTheStopWaitsForIt() {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            CachesIT.shop(servers).run(application -> {
+                Cache prices = cache(application, "prices");
+                fill(application, "prices::", 50);
+
+                Mono.fromRunnable(() -> {
+                            prices.clear();
+                            IntStream.range(0, 20).forEach(key -> prices.put(key, "new"));
+                        })
+                        .subscribeOn(Schedulers.parallel())
+                        .block();
+                await().until(() -> prices.get(19) != null);
+                application.getBean(LockstepConnectionFactory.class).stop();
+
+                assertThat(servers.primary().command("DBSIZE")).isEqualTo(20L);
+            });
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void anImmediateEvictionWorksInACallbackOfTheClient(boolean allEntries) {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            CachesIT.shop(servers).run(application -> {
+                Cache prices = cache(application, "prices");
+                prices.put("apple", "old");
+
+                servers.primary().command("CLIENT", "PAUSE", "300"); // so that the I/O thread runs the callback
+                application
+                        .getBean(Lockstep.class)
+                        .primary()
+                        .async()
+                        .get("other")
+                        .thenApply(reply -> allEntries ? prices.invalidate() : prices.evictIfPresent("apple"))
+                        .toCompletableFuture()
+                        .join();
+
+                assertThat(prices.get("apple")).isNull();
+                await().until(() -> servers.primary().command("DBSIZE").equals(0L));
             });
         }
     }

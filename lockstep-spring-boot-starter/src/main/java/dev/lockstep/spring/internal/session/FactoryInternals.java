@@ -5,6 +5,7 @@ import dev.lockstep.client.View;
 import dev.lockstep.spring.internal.connection.InitialConnection;
 import dev.lockstep.spring.internal.connection.ViewConnections;
 import dev.lockstep.topology.Deployment;
+import java.util.concurrent.CompletableFuture;
 
 /** What the starter's other packages need from a {@code LockstepConnectionFactory}. */
 public interface FactoryInternals {
@@ -23,4 +24,7 @@ public interface FactoryInternals {
 
     /** The connections for the calls of one session. */
     ViewConnections connections(Session session, boolean replicasAllowed);
+
+    /** Makes the factory's {@code stop()} wait for work that needs its connections, for up to the timeout of a call. */
+    void delayStopUntil(CompletableFuture<?> work);
 }
