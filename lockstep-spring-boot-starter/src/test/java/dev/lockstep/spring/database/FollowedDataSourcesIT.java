@@ -1,16 +1,24 @@
 package dev.lockstep.spring.database;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.TestDatabase;
 import dev.lockstep.spring.internal.database.DatabaseCaches;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.sql.Statement;
 import java.time.Duration;
+import java.util.Properties;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.postgresql.Driver;
 import org.springframework.beans.factory.annotation.Qualifier;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.jdbc.DataSourceBuilder;
@@ -101,6 +109,65 @@ class FollowedDataSourcesIT {
 
             await().atMost(PATIENCE).until(() -> prices.of(1) == 11 && stock.of(1) == 4);
             assertThat(caches.ineffectiveProperties()).containsOnlyKeys("lockstep.follow.data-source.stok");
+        }
+    }
+
+    /** Rejects replication connections as PgBouncer does. Its sessions have a role without the REPLICATION attribute. */
+    private static final class Pooler extends Driver {
+
+        static final String URL = "jdbc:pooler:shop";
+
+        private final String target;
+
+        Pooler(String target) {
+            this.target = target;
+        }
+
+        @Override
+        public boolean acceptsURL(String url) {
+            return URL.equals(url);
+        }
+
+        @Override
+        public Connection connect(String url, Properties properties) throws SQLException {
+            if (!acceptsURL(url)) {
+                return null;
+            }
+            if (properties.containsKey("replication")) {
+                throw new SQLException("FATAL: unsupported startup parameter: replication", "08P01");
+            }
+            Connection session = super.connect(target, properties);
+            try (Statement statement = session.createStatement()) {
+                statement.execute("set session authorization pg_monitor");
+            }
+            return session;
+        }
+    }
+
+    @Test
+    void aFailedStartNamesThePoolerAndThePropertiesOfTheDataSource() throws SQLException {
+        assumeFalse(Shop.ON_MYSQL);
+        String url = Shop.publishedDatabase();
+        Pooler pooler = new Pooler(url);
+        DriverManager.registerDriver(pooler);
+        try (LocalDeployment redis = LocalRedis.standalone().start()) {
+            assertThatThrownBy(() -> Shop.start(
+                                    redis,
+                                    "",
+                                    TwoDatabases.class,
+                                    "shop.url=" + url,
+                                    "stock.url=" + url,
+                                    "spring.autoconfigure.exclude=" + Shop.JPA,
+                                    "lockstep.database.create-tables=true",
+                                    "lockstep.cache.prices.follow=auto",
+                                    "lockstep.follow.url=" + Pooler.URL,
+                                    "lockstep.follow.data-source.shopsDataSource.url=" + url)
+                            .close())
+                    .hasMessageContainingAll(
+                            "without a pooler", "lockstep.follow.data-source.shopDataSource.*", "[shopsDataSource]")
+                    .hasMessageNotContaining("alter role");
+        } finally {
+            DriverManager.deregisterDriver(pooler);
         }
     }
 }

@@ -11,6 +11,7 @@ import java.util.regex.Pattern;
 record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpProblems problems) {
 
     private static final String TOO_MANY_CONNECTIONS = "53300";
+    private static final String INSUFFICIENT_PRIVILEGE = "42501";
 
     /** The client's IP address in a refusal, whatever the server's language is. */
     private static final Pattern CLIENT_ADDRESS = Pattern.compile("\\d+(?:\\.\\d+){3}|[0-9a-f]*(?::[0-9a-f]*){2,7}");
@@ -73,16 +74,18 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
     /** Reports why the connection's role got no connection for replication. */
     void addReplicationFailure(SQLException failure) throws SQLException {
         Row role = role("");
-        if (!role.isTrue(2)) {
+        String state = failure.getSQLState();
+        // Too many connections are transient, as when many pods start at once.
+        if (!TOO_MANY_CONNECTIONS.equals(state) && (role.isTrue(2) || !INSUFFICIENT_PRIVILEGE.equals(state))) {
+            problems.add(SetUpProblems.describe(failure)
+                    + ". Use an address that accepts replication connections, without a pooler: "
+                    + SettingNames.URL_HINT);
+        } else if (!role.isTrue(2)) {
             problems.add(
                     "The user " + role.text(0) + " is not allowed to read the change log ("
                             + SetUpProblems.describe(failure.getCause() instanceof SQLException reply ? reply : failure)
                             + ")",
                     grantReplicationSql(role));
-        } else if (!TOO_MANY_CONNECTIONS.equals(failure.getSQLState())) { // as when many pods start at once
-            problems.add(SetUpProblems.describe(failure)
-                    + ". Use an address that accepts replication connections, without a pooler: "
-                    + SettingNames.URL_HINT);
         }
     }
 

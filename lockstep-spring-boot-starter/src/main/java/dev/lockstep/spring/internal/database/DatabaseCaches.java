@@ -282,7 +282,9 @@ public final class DatabaseCaches
             String message = String.valueOf(e.getMessage())
                     .replace("The cache '" + resolver.cacheName() + "' ", "The cache '" + group.pattern + "' ");
             throw new IllegalStateException(
-                    group.mainSetting() + ": " + message + (e.isTableMissing() ? MIGRATION_ADVICE : ""), e);
+                    group.mainSetting() + ": "
+                            + sources.withFollowHint(group, message + (e.isTableMissing() ? MIGRATION_ADVICE : "")),
+                    e);
         } catch (SQLException e) {
             throw new DataAccessResourceFailureException(
                     "The database of the cache '" + group.pattern + "' cannot be reached: " + e.getMessage(), e);

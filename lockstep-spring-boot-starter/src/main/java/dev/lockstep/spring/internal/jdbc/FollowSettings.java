@@ -3,6 +3,7 @@ package dev.lockstep.spring.internal.jdbc;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Follow;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.FollowedDataSource;
 import java.util.Map;
+import java.util.Set;
 
 /** Resolves {@code lockstep.follow.*} for one DataSource. */
 public final class FollowSettings {
@@ -22,6 +23,16 @@ public final class FollowSettings {
                 // The common password belongs to the common user.
                 own.password() != null || own.username() != null ? own.password() : common.password(),
                 own.tables().isEmpty() ? common.tables() : own.tables());
+    }
+
+    /** What to add to an error that names the common properties. */
+    static String hint(Follow common, String beanName) {
+        String own = "lockstep.follow.data-source." + beanName + ".*";
+        Set<String> names = common.dataSource().keySet();
+        return names.stream().anyMatch(name -> matches(name, beanName))
+                ? "For the DataSource " + beanName + ", " + own + " takes precedence over lockstep.follow.*."
+                : "To configure only the DataSource " + beanName + ", use " + own + "."
+                        + (names.isEmpty() ? "" : " Such properties exist only for " + names + ".");
     }
 
     /** Ignores case, dashes and underscores, since environment variables lose them. */

@@ -70,6 +70,16 @@ public final class ValueSources implements AutoCloseable {
         }
     }
 
+    /** Adds a line to a message that names a follower property, if the group's DataSource has or may need its own. */
+    public String withFollowHint(CacheGroup group, String message) {
+        String name = dataSourceNameOf(group);
+        boolean applies =
+                dataSourceNames().length > 1 || !followSettings.dataSource().isEmpty();
+        return name != null && applies && message.contains("lockstep.follow.")
+                ? message.stripTrailing() + "\n" + FollowSettings.hint(followSettings, name)
+                : message;
+    }
+
     public synchronized ValueSource getOrOpen(CacheGroup group) throws SQLException {
         Level level = group.opener.level();
         if (closed) {
@@ -101,7 +111,7 @@ public final class ValueSources implements AutoCloseable {
             try {
                 cachedDatabase.followTables(String.join(",", follow.tables()));
             } catch (IllegalArgumentException e) {
-                throw new IllegalStateException("lockstep.follow.tables: " + e.getMessage(), e);
+                throw new IllegalStateException(withFollowHint(group, "lockstep.follow.tables: " + e.getMessage()), e);
             }
         }
         if (level != Level.SOON_EQUAL) {
