@@ -19,6 +19,8 @@ import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.protocol.ProtocolVersion;
 import io.lettuce.core.resource.ClientResources;
 import java.time.Duration;
 import java.util.EnumMap;
@@ -60,6 +62,7 @@ final class ClientRuntime {
 
     private final @Nullable NetworkThreads ownThreads;
     private final NodeClient nodeClient;
+    private final NodeClient trackingClient;
     private final SystemScheduler scheduler = new SystemScheduler();
     /** The guarantees that have already been logged as unsupported by this deployment. */
     private final Set<Promise> reportedPromises = EnumSet.noneOf(Promise.class);
@@ -72,6 +75,7 @@ final class ClientRuntime {
     ClientRuntime(
             Deployment deployment,
             @Nullable ClientResources sharedResources,
+            ProtocolVersion protocol,
             boolean awaitPrimary,
             EventPublisher listeners,
             Function<Environment, ClientCore> coreFactory) {
@@ -94,13 +98,22 @@ final class ClientRuntime {
             throw e;
         }
         watcher = newWatcher;
-        nodeClient = new NodeClient(resources, deployment.clientOptions());
+        ClientOptions options = deployment.clientOptions();
+        trackingClient = new NodeClient(resources, options);
+        trackingClient.applyTimeouts(deployment);
+        // Without a version in the options, Lettuce falls back to RESP2 by itself.
+        nodeClient = new NodeClient(
+                resources,
+                protocol == ProtocolVersion.RESP2
+                        ? options.mutate().protocolVersion(protocol).build()
+                        : options);
         nodeClient.applyTimeouts(deployment);
         Environment environment = new Environment(
                 deployment,
                 resources,
                 scheduler,
                 node -> nodeClient.connect(watcher.deployment().dataNode(node)),
+                node -> trackingClient.connect(watcher.deployment().dataNode(node)),
                 new TopologySource.WatcherAdapter(watcher),
                 listeners);
         core = coreFactory.apply(environment);
@@ -209,6 +222,7 @@ final class ClientRuntime {
     private synchronized void adaptToEndpoint(Topology topology) {
         if (!endpointDetected && !watcher.deployment().supportsHandshake()) {
             nodeClient.setOptions(watcher.deployment().clientOptions());
+            trackingClient.setOptions(watcher.deployment().clientOptions());
             pubSubs.reconfigure(watcher.deployment());
         }
         endpointDetected = true;
@@ -232,6 +246,7 @@ final class ClientRuntime {
         pubSubs.close();
         scheduler.close();
         nodeClient.close();
+        trackingClient.close();
         core.deadlines.abortAll("before Lockstep was closed");
         if (ownThreads != null) {
             ownThreads.close();

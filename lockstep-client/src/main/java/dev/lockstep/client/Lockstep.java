@@ -16,6 +16,7 @@ import dev.lockstep.topology.TopologyWatcher;
 import io.lettuce.core.ReadFrom;
 import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.protocol.ProtocolVersion;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.lettuce.core.resource.ClientResources;
 import java.time.Duration;
@@ -91,6 +92,7 @@ public final class Lockstep implements AutoCloseable {
         runtime = new ClientRuntime(
                 builder.deployment,
                 builder.resources,
+                builder.protocol,
                 !builder.connectLater,
                 events,
                 environment -> new ClientCore(
@@ -349,6 +351,7 @@ public final class Lockstep implements AutoCloseable {
         private long journalBytes = 16L << 20;
         private Duration maxReplicaWait = Duration.ofMillis(500);
         private @Nullable ClientResources resources;
+        private ProtocolVersion protocol = ProtocolVersion.RESP3;
         private boolean connectLater;
 
         private Builder(Deployment deployment) {
@@ -458,6 +461,15 @@ public final class Lockstep implements AutoCloseable {
         /** As {@link #preferReplicas(String)}, for the replicas that Lettuce's setting selects. */
         public Builder preferReplicas(ReadFrom readFrom) {
             replicaPreference = ReplicaPreference.of(readFrom);
+            return this;
+        }
+
+        /**
+         * The protocol of your commands, which decides the shape of raw replies. Near caches and Pub/Sub are not affected. Default: RESP3,
+         * or RESP2 if the server lacks it.
+         */
+        public Builder protocolVersion(ProtocolVersion version) {
+            protocol = version;
             return this;
         }
 

@@ -140,6 +140,18 @@ class EndpointsIT {
     }
 
     @Test
+    void anEndpointThatAnswersHelloWithNoauthGetsAuth() {
+        try (LocalDeployment proxy = LocalRedis.standalone()
+                        .password("secret")
+                        .config("rename-command", "HELLO \"\"")
+                        .config("rename-command", "TOUCH HELLO") // any command that needs a login
+                        .start();
+                Lockstep cache = Lockstep.connect(proxy.uri())) {
+            assertThat(cache.primary().sync().set("key", "1")).isEqualTo("OK");
+        }
+    }
+
+    @Test
     void anAddressThatClosedConnectionsForAWhileIsNoSuchProxy() {
         try (Service service = new Service(0)) {
             LocalEndpoint balancer = service.endpoint(EndpointKind.PLAIN, service.first);

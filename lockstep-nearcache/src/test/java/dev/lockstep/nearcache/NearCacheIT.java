@@ -22,6 +22,7 @@ import io.lettuce.core.output.ValueOutput;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
+import io.lettuce.core.protocol.ProtocolVersion;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -110,6 +111,22 @@ class NearCacheIT {
         await().atMost(Duration.ofSeconds(20))
                 .pollInterval(Duration.ofMillis(2))
                 .untilAsserted(() -> assertThat(near.get(key)).isEqualTo(value));
+    }
+
+    @Test
+    void aClientThatUsesResp2GetsInvalidations() {
+        try (Lockstep resp2 = Lockstep.builder(redis.uri())
+                        .protocolVersion(ProtocolVersion.RESP2)
+                        .connect();
+                NearCache<String, String> near = NearCache.over(resp2.session(), NearCacheSpec.entries(10))) {
+            resp2.session().sync().set("price", "1");
+            awaitHit(near, "price");
+
+            otherClient.set("price", "2");
+
+            awaitValue(near, "price", "2");
+            assertThat(near.stats().changes()).isPositive();
+        }
     }
 
     @Test

@@ -11,6 +11,7 @@ import dev.lockstep.spring.internal.connection.KeyEventSetting;
 import dev.lockstep.spring.internal.report.IgnoredSettings;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Promise;
+import io.lettuce.core.ClientOptions;
 import java.time.Duration;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -129,6 +130,10 @@ final class FactoryReplacer
                 .heldBytes(properties.held().size().toBytes());
         Optional.ofNullable(clientProperties.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);
         original.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
+        original.getClientConfiguration()
+                .getClientOptions()
+                .map(ClientOptions::getConfiguredProtocolVersion)
+                .ifPresent(builder::protocolVersion);
         clientProperties.keyTimeout().forEach(builder::keyTimeout);
         views.replicaPreference().accept(builder);
         // This listener keeps notify-keyspace-events set across failovers.

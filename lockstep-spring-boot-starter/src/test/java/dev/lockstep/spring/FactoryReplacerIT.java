@@ -1,5 +1,6 @@
 package dev.lockstep.spring;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -15,6 +16,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -31,6 +33,7 @@ import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.core.ReactiveStringRedisTemplate;
+import org.springframework.data.redis.core.RedisCallback;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.data.redis.core.script.RedisScript;
 import reactor.core.publisher.Flux;
@@ -93,7 +96,7 @@ class FactoryReplacerIT {
     }
 
     @Test
-    void aPinnedProtocolIsReportedAsIgnored(CapturedOutput log) {
+    void commandsUseAPinnedProtocol() {
         var pinned = LettuceClientConfiguration.builder()
                 .clientOptions(ClientOptions.builder()
                         .protocolVersion(ProtocolVersion.RESP2)
@@ -101,7 +104,18 @@ class FactoryReplacerIT {
                 .build();
         Applications.runner()
                 .withBean(LettuceConnectionFactory.class, () -> new LettuceConnectionFactory(server(), pinned))
-                .run(application -> assertThat(log).contains("ignores the Lettuce option protocolVersion(RESP2)"));
+                .run(application -> {
+                    StringRedisTemplate template = application.getBean(StringRedisTemplate.class);
+                    template.opsForZSet().add("pinned", "a", 1);
+                    byte[][] arguments = Stream.of("pinned", "0", "-1", "WITHSCORES")
+                            .map(text -> text.getBytes(UTF_8))
+                            .toArray(byte[][]::new);
+
+                    Object reply = template.execute(
+                            (RedisCallback<Object>) connection -> connection.execute("ZRANGE", arguments));
+
+                    assertThat((List<?>) reply).hasSize(2); // RESP3 has one pair
+                });
     }
 
     @Test

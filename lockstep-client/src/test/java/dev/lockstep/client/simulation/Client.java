@@ -163,7 +163,13 @@ final class Client {
                 : new SimulatedWatcher(watched, world, this::connect, this::callsWait, this::follow);
         lockstep = new SimulatedLockstep(
                 events -> new Environment(
-                        deployment, SimulatedWatcher.resources(), world, this::connect, topology, events),
+                        deployment,
+                        SimulatedWatcher.resources(),
+                        world,
+                        this::connect,
+                        this::connect,
+                        topology,
+                        events),
                 limits,
                 learns == Learns.BY_LISTENER ? new FullListener() : new Listener(),
                 learns == Learns.BY_EXCEPTION ? OnRollback.FAIL : OnRollback.REPORT);

@@ -116,11 +116,15 @@ public final class LinkOpener {
             ServerVerifier verifier,
             NodeLink.Handler handler,
             Consumer<@Nullable List<ByteBuffer>> onInvalidation) {
-        return connect(address).thenCompose(handshake -> {
-            handshake.connection().onInvalidation(onInvalidation);
-            return initialize(
-                    handshake, verifier, handler, InternalCommands.text(CommandType.CLIENT, "TRACKING", "ON"));
-        });
+        return environment
+                .trackingConnector()
+                .apply(address)
+                .thenCompose(connection -> performHandshake(address, connection))
+                .thenCompose(handshake -> {
+                    handshake.connection().onInvalidation(onInvalidation);
+                    return initialize(
+                            handshake, verifier, handler, InternalCommands.text(CommandType.CLIENT, "TRACKING", "ON"));
+                });
     }
 
     /** Warns of server settings that make replication offsets unreliable. */

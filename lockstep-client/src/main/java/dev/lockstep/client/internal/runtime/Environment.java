@@ -11,12 +11,14 @@ import java.util.function.Function;
  * it.
  *
  * @param connector opens an authenticated connection to a data node
+ * @param trackingConnector does the same for client tracking, which needs RESP3 even if the application has chosen RESP2
  */
 public record Environment(
         Deployment deployment,
         ClientResources resources,
         Scheduler scheduler,
         Function<NodeAddress, CompletionStage<? extends Connection>> connector,
+        Function<NodeAddress, CompletionStage<? extends Connection>> trackingConnector,
         TopologySource topology,
         Events events) {
 

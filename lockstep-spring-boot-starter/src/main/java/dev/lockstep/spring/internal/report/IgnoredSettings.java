@@ -9,7 +9,6 @@ import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
-import io.lettuce.core.protocol.ProtocolVersion;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -127,14 +126,6 @@ public final class IgnoredSettings {
             LettuceClientConfiguration client,
             LockstepProperties lockstepProperties,
             ClientProperties properties) {
-        ProtocolVersion protocol = client.getClientOptions()
-                .map(ClientOptions::getConfiguredProtocolVersion)
-                .orElse(null);
-        if (protocol == ProtocolVersion.RESP2) {
-            log.warn(
-                    "Lockstep ignores the Lettuce option protocolVersion(RESP2). It uses RESP3, and falls back to RESP2"
-                            + " if the server lacks HELLO");
-        }
         String callTimeout = describeTimeout(lockstepProperties.timeout(), properties);
         List<String> options = new ArrayList<>(
                 client.getClientOptions().map(IgnoredSettings::failFastOptions).orElse(List.of()));

@@ -3,6 +3,7 @@ package dev.lockstep.topology.internal.connect;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.StallAwareTimeout;
 import io.lettuce.core.RedisURI;
@@ -76,7 +77,10 @@ public final class Dialer {
 
     private CompletableFuture<StatefulRedisConnection<String, String>> retryWithoutHandshake(
             NodeAddress address, Throwable failure) {
-        boolean rejectedWithError = ErrorReplies.isUnsupported(ErrorReplies.of(failure));
+        String error = ErrorReplies.of(failure);
+        // Some proxies take a password only by AUTH, and answer any other first command with NOAUTH.
+        boolean rejectedWithError = ErrorReplies.isUnsupported(error)
+                || (ErrorCode.of(error) == ErrorCode.NOAUTH && effectiveDeployment.password() != null);
         if (!rejectedWithError && !Problem.isClosedDuringHandshake(failure)) {
             return CompletableFuture.failedFuture(failure);
         }
