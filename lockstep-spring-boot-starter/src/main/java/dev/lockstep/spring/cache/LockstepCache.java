@@ -344,7 +344,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         boolean isFill = followsMiss && blocking && context.factory().readsFromReplicas();
         CacheCommand<Void> storage = storage(redisKey, bytes, Expiries.of(this, key, value), blocking);
         if (!followsMiss) { // a loaded value may be older than a clear
-            storage = pendingChanges.afterClears(redisKey, storage);
+            storage = pendingChanges.protectFromClears(redisKey, storage);
         }
         finish(
                 redisKey,
@@ -514,11 +514,11 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     private void clear(CacheScope scope) {
         supersedeAll(scope);
         if (mayBlock()) {
-            removeEverywhere(scope);
+            removeEntries(scope);
             return;
         }
         pendingChanges.startClear(scope);
-        CompletableFuture<?> removed = DONE.thenRunAsync(() -> removeEverywhere(scope), BlockingThreads.EXECUTOR)
+        CompletableFuture<?> removed = DONE.thenRunAsync(() -> removeEntries(scope), BlockingThreads.EXECUTOR)
                 .whenComplete((result, failure) -> {
                     pendingChanges.endClear(scope);
                     if (failure != null) {
@@ -543,7 +543,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         CacheScope scope = scope();
         supersedeAll(scope);
         try {
-            removeEverywhere(scope);
+            removeEntries(scope);
         } catch (RuntimeException e) {
             throwUnlessRefusedOnEventLoop(e);
             clear(scope);
@@ -556,7 +556,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         pendingChanges.supersedeAll();
     }
 
-    private void removeEverywhere(CacheScope scope) {
+    private void removeEntries(CacheScope scope) {
         outages.clear(scope);
         evictAllNear(scope);
     }

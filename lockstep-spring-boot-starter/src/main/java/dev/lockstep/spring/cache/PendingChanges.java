@@ -41,22 +41,16 @@ final class PendingChanges {
     }
 
     /** Returns a put whose value outlasts the clears that are running. */
-    CacheCommand<Void> afterClears(byte[] key, CacheCommand<Void> put) {
+    CacheCommand<Void> protectFromClears(byte[] key, CacheCommand<Void> put) {
         if (!hasRunningClear(key)) {
             return put;
         }
         return timeout -> {
-            ByteBuffer wrappedKey = ByteBuffer.wrap(key);
             CompletableFuture<Boolean> isStored = new CompletableFuture<>();
-            putsSinceClear.put(wrappedKey, isStored);
+            putsSinceClear.put(ByteBuffer.wrap(key), isStored);
             return CompletableFuture.completedFuture(put)
                     .thenCompose(command -> command.send(timeout))
-                    .whenComplete((result, failure) -> {
-                        if (failure != null) {
-                            putsSinceClear.remove(wrappedKey, isStored);
-                        }
-                        isStored.complete(failure == null);
-                    });
+                    .whenComplete((result, failure) -> isStored.complete(failure == null));
         };
     }
 
