@@ -62,7 +62,9 @@ final class ClientRuntime {
 
     private final @Nullable NetworkThreads ownThreads;
     private final NodeClient nodeClient;
+    /** The same as {@code nodeClient}, unless that is set to RESP2. */
     private final NodeClient trackingClient;
+
     private final SystemScheduler scheduler = new SystemScheduler();
     /** The guarantees that have already been logged as unsupported by this deployment. */
     private final Set<Promise> reportedPromises = EnumSet.noneOf(Promise.class);
@@ -102,12 +104,13 @@ final class ClientRuntime {
         trackingClient = new NodeClient(resources, options);
         trackingClient.applyTimeouts(deployment);
         // Without a version in the options, Lettuce falls back to RESP2 by itself.
-        nodeClient = new NodeClient(
-                resources,
-                protocol == ProtocolVersion.RESP2
-                        ? options.mutate().protocolVersion(protocol).build()
-                        : options);
-        nodeClient.applyTimeouts(deployment);
+        if (protocol == ProtocolVersion.RESP2) {
+            nodeClient = new NodeClient(
+                    resources, options.mutate().protocolVersion(protocol).build());
+            nodeClient.applyTimeouts(deployment);
+        } else {
+            nodeClient = trackingClient;
+        }
         Environment environment = new Environment(
                 deployment,
                 resources,
