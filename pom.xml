@@ -38,15 +38,17 @@
   </modules>
 
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
+    <!-- Of the modules that run inside applications. Spring Boot 3.3 cannot read the class files of Java 25, not even on that JVM. -->
+    <library.release>17</library.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
     <!-- The Netty that Lettuce asks for has published vulnerabilities. Not in lockstep-bom: Spring Boot 3.5 needs Netty 4.1. -->
-    <netty.version>4.2.21.Final</netty.version>
+    <netty.version>4.2.22.Final</netty.version>
     <logback.version>1.6.10</logback.version>
-    <errorprone.version>2.42.0</errorprone.version>
-    <nullaway.version>0.14.3</nullaway.version>
+    <errorprone.version>2.54.0</errorprone.version>
+    <nullaway.version>0.14.4</nullaway.version>
     <!-- Run every test against another server with -Dlockstep.server-bin=/usr/bin/valkey-server -->
     <lockstep.server-bin />
     <!-- Which tests run, by their tags: all but the long ones, or with -Plong-tests these alone. Only .ci/full runs those tagged full. -->
@@ -89,12 +91,12 @@
       <dependency>
         <groupId>io.micrometer</groupId>
         <artifactId>micrometer-core</artifactId>
-        <version>1.17.2</version>
+        <version>1.18.1</version>
       </dependency>
       <dependency>
         <groupId>io.micrometer</groupId>
         <artifactId>micrometer-registry-prometheus</artifactId>
-        <version>1.17.2</version>
+        <version>1.18.1</version>
         <exclusions>
           <!-- 2 MB for Protocol Buffers. Every Prometheus reads the text format. -->
           <exclusion>
@@ -106,7 +108,7 @@
       <dependency>
         <groupId>io.prometheus</groupId>
         <artifactId>prometheus-metrics-exposition-textformats</artifactId>
-        <version>1.7.0</version>
+        <version>1.10.0</version>
       </dependency>
       <dependency>
         <groupId>io.lettuce</groupId>
@@ -126,12 +128,12 @@
       <dependency>
         <groupId>org.redisson</groupId>
         <artifactId>redisson</artifactId>
-        <version>4.7.0</version>
+        <version>4.9.0</version>
       </dependency>
       <dependency>
         <groupId>com.github.ben-manes.caffeine</groupId>
         <artifactId>caffeine</artifactId>
-        <version>3.2.4</version>
+        <version>3.3.1</version>
       </dependency>
       <dependency>
         <groupId>org.slf4j</groupId>
@@ -159,6 +161,11 @@
         <version>1.0.1</version>
       </dependency>
       <dependency>
+        <groupId>com.google.errorprone</groupId>
+        <artifactId>error_prone_annotations</artifactId>
+        <version>${errorprone.version}</version>
+      </dependency>
+      <dependency>
         <groupId>org.hdrhistogram</groupId>
         <artifactId>HdrHistogram</artifactId>
         <version>2.2.2</version>
@@ -171,27 +178,27 @@
       <dependency>
         <groupId>org.ow2.asm</groupId>
         <artifactId>asm</artifactId>
-        <version>9.10.1</version>
+        <version>9.11.1</version>
       </dependency>
       <dependency>
         <groupId>org.jline</groupId>
         <artifactId>jline-terminal</artifactId>
-        <version>4.5.0</version>
+        <version>4.7.1</version>
       </dependency>
       <dependency>
         <groupId>org.jline</groupId>
         <artifactId>jline-terminal-jni</artifactId>
-        <version>4.5.0</version>
+        <version>4.7.1</version>
       </dependency>
       <dependency>
         <groupId>tools.jackson.core</groupId>
         <artifactId>jackson-databind</artifactId>
-        <version>3.2.4</version>
+        <version>3.3.1</version>
       </dependency>
       <dependency>
         <groupId>org.snakeyaml</groupId>
         <artifactId>snakeyaml-engine</artifactId>
-        <version>3.0.1</version>
+        <version>3.2</version>
       </dependency>
       <dependency>
         <groupId>org.signal</groupId>
@@ -213,7 +220,7 @@
       <dependency>
         <groupId>org.awaitility</groupId>
         <artifactId>awaitility</artifactId>
-        <version>4.3.0</version>
+        <version>4.4.1</version>
       </dependency>
       <dependency>
         <!-- A file system with Windows' rules, for tests. -->
@@ -229,7 +236,7 @@
       <dependency>
         <groupId>com.github.siom79.japicmp</groupId>
         <artifactId>japicmp</artifactId>
-        <version>0.27.0</version>
+        <version>1.1.0</version>
         <exclusions>
           <!-- Only for its reports in XML. -->
           <exclusion>
@@ -246,13 +253,13 @@
       <dependency>
         <groupId>com.h2database</groupId>
         <artifactId>h2</artifactId>
-        <version>2.4.240</version>
+        <version>2.6.260</version>
       </dependency>
       <dependency>
         <!-- The pool that most applications have. -->
         <groupId>com.zaxxer</groupId>
         <artifactId>HikariCP</artifactId>
-        <version>5.1.0</version>
+        <version>7.1.0</version>
       </dependency>
       <dependency>
         <groupId>io.zonky.test</groupId>
@@ -278,12 +285,12 @@
       <dependency>
         <groupId>org.mariadb.jdbc</groupId>
         <artifactId>mariadb-java-client</artifactId>
-        <version>3.5.6</version>
+        <version>4.0.0</version>
       </dependency>
       <dependency>
         <groupId>com.mysql</groupId>
         <artifactId>mysql-connector-j</artifactId>
-        <version>9.4.0</version>
+        <version>26.10.0</version>
         <exclusions>
           <!-- Only for a protocol that is not JDBC. -->
           <exclusion>
@@ -301,7 +308,7 @@
       <dependency>
         <groupId>org.hibernate.orm</groupId>
         <artifactId>hibernate-core</artifactId>
-        <version>7.4.15.Final</version>
+        <version>7.4.18.Final</version>
       </dependency>
     </dependencies>
   </dependencyManagement>
@@ -346,12 +353,12 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-resources-plugin</artifactId>
-          <version>3.4.0</version>
+          <version>3.5.0</version>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-jar-plugin</artifactId>
-          <version>3.5.0</version>
+          <version>3.5.1</version>
           <executions>
             <execution>
               <id>default-jar</id>
@@ -425,7 +432,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-compiler-plugin</artifactId>
-          <version>3.15.0</version>
+          <version>3.16.0</version>
           <configuration>
             <parameters>true</parameters>
             <showWarnings>true</showWarnings>
@@ -439,7 +446,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-surefire-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <groups>${tests.only}</groups>
             <excludedGroups>${tests.without}</excludedGroups>
@@ -462,7 +469,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-failsafe-plugin</artifactId>
-          <version>3.6.1</version>
+          <version>3.7.0</version>
           <configuration>
             <groups>${tests.only}</groups>
             <excludedGroups>${tests.without}</excludedGroups>
@@ -501,7 +508,7 @@
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-source-plugin</artifactId>
-          <version>3.4.0</version>
+          <version>3.5.0</version>
           <executions>
             <execution>
               <id>sources</id>
@@ -574,10 +581,10 @@
             <configuration>
               <rules>
                 <requireJavaVersion>
-                  <version>[17,)</version>
+                  <version>[25,)</version>
                 </requireJavaVersion>
                 <requireMavenVersion>
-                  <version>[3.8,)</version>
+                  <version>[3.10,)</version>
                 </requireMavenVersion>
                 <requireUpperBoundDeps />
                 <banDuplicatePomDependencyVersions />
@@ -658,7 +665,7 @@
           <plugin>
             <groupId>org.jacoco</groupId>
             <artifactId>jacoco-maven-plugin</artifactId>
-            <version>0.8.14</version>
+            <version>0.8.16</version>
             <executions>
               <execution>
                 <id>coverage-agent</id>

@@ -24,9 +24,6 @@ updates:
         patterns: ["*"]
         update-types: [minor, patch]
     ignore:
-      # Later releases need JDK 21.
-      - dependency-name: com.google.errorprone:error_prone_core
-        versions: ["[2.43,)"]
       # Lettuce's types are part of our API, and Lettuce 8 removes some of them.
       - dependency-name: io.lettuce:lettuce-core
         update-types: ["version-update:semver-major"]
@@ -35,7 +32,7 @@ updates:
       - dependency-name: io.zonky.test:embedded-postgres
 
   - package-ecosystem: github-actions
-    directory: /
+    directories: [/, /.github/actions/*]
     schedule:
       interval: monthly
     groups:

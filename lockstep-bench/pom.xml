@@ -14,7 +14,7 @@
   <properties>
     <module.name>dev.lockstep.bench</module.name>
     <main.class>dev.lockstep.bench.Throughput</main.class>
-    <spring-boot.version>4.1.3</spring-boot.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
     <!-- not published -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
     <sbom.skip>true</sbom.skip>
@@ -149,7 +149,7 @@
     <dependency>
       <groupId>org.springframework.session</groupId>
       <artifactId>spring-session-data-redis</artifactId>
-      <version>4.1.1</version>
+      <version>4.2.0</version>
       <scope>provided</scope>
       <exclusions>
         <exclusion>

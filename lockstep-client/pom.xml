@@ -14,6 +14,7 @@
 
   <properties>
     <module.name>dev.lockstep.client</module.name>
+    <maven.compiler.release>${library.release}</maven.compiler.release>
   </properties>
 
   <dependencies>
@@ -25,7 +26,6 @@
       <!-- @GuardedBy, which the compiler's checks read, and nobody who uses the client needs. -->
       <groupId>com.google.errorprone</groupId>
       <artifactId>error_prone_annotations</artifactId>
-      <version>${errorprone.version}</version>
       <scope>provided</scope>
     </dependency>
 
@@ -39,7 +39,7 @@
       <!-- What Lettuce's JSON commands need. -->
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-databind</artifactId>
-      <version>2.22.4</version>
+      <version>2.23.1</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -14,6 +14,7 @@
 
   <properties>
     <module.name>dev.lockstep.local</module.name>
+    <maven.compiler.release>${library.release}</maven.compiler.release>
   </properties>
 
   <dependencies>

@@ -14,6 +14,7 @@
 
   <properties>
     <module.name>dev.lockstep.spring</module.name>
+    <maven.compiler.release>${library.release}</maven.compiler.release>
     <!-- The starter is compiled against this release, and runs on 3.3 and later: an
          application's own release of Spring Boot takes the place of this one. .ci/parts/spring-tests tests the others. -->
     <spring-boot.version>3.5.16</spring-boot.version>
@@ -169,7 +170,7 @@
     <dependency>
       <groupId>com.alibaba</groupId>
       <artifactId>druid</artifactId>
-      <version>1.2.27</version>
+      <version>1.2.28</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -20,11 +20,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: 17
-          cache: maven
+      - uses: ./.github/actions/java
       - run: .ci/run
 
   # Integration tests require Linux, and skip themselves here.
@@ -43,11 +39,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: 17
-          cache: maven
+      - uses: ./.github/actions/java
       - run: mvn -B -ntp verify
       - run: java -jar lockstep-ops/target/lockstep-ops.jar --version
       - name: Run the demo with the system's Bash 3.2

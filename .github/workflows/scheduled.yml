@@ -32,10 +32,11 @@ jobs:
           DEBIAN_FRONTEND: noninteractive
         run: |
           apt-get update
-          apt-get install --yes --no-install-recommends ca-certificates curl default-jdk-headless git maven procps
+          apt-get install --yes --no-install-recommends ca-certificates curl git procps unzip
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      - uses: ./.github/actions/java
       # PostgreSQL refuses to run as root, and the container forbids the user namespace in which the tests would start it instead.
       - name: Create an unprivileged user
         run: |
@@ -65,11 +66,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: 17
-          cache: maven
+      - uses: ./.github/actions/java
       - run: .ci/sboms
       # An exact version, because this action may change its behaviour in any release. Without --no-ignore it would skip target.
       - uses: google/osv-scanner-action/osv-scanner-action@v2.5.0

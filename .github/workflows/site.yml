@@ -23,14 +23,10 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: 17
-          cache: maven
+      - uses: ./.github/actions/java
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - id: pages
         if: github.event_name == 'push'
         uses: actions/configure-pages@v5

@@ -14,7 +14,7 @@
 
   <properties>
     <module.name>com.example.shop</module.name>
-    <spring-boot.version>4.1.1</spring-boot.version>
+    <spring-boot.version>4.2.1</spring-boot.version>
     <!-- not published -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
     <sbom.skip>true</sbom.skip>
@@ -22,16 +22,11 @@
 
   <dependencyManagement>
     <dependencies>
-      <!-- Where the parent has another version than Spring Boot. -->
+      <!-- The parent has another version than Spring Boot. -->
       <dependency>
         <groupId>tools.jackson.core</groupId>
         <artifactId>jackson-databind</artifactId>
-        <version>3.1.5</version>
-      </dependency>
-      <dependency>
-        <groupId>com.zaxxer</groupId>
-        <artifactId>HikariCP</artifactId>
-        <version>7.0.2</version>
+        <version>3.1.9</version>
       </dependency>
       <dependency>
         <groupId>io.netty</groupId>

@@ -8,7 +8,7 @@
   <packaging>pom</packaging>
 
   <properties>
-    <debezium.version>3.7.1.Final</debezium.version>
+    <debezium.version>3.8.0.Final</debezium.version>
   </properties>
 
   <dependencies>

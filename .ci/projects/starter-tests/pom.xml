@@ -9,7 +9,7 @@
 
   <properties>
     <!-- Not spring-boot.version: setting that would also change what the starter is compiled against. -->
-    <boot>4.2.0</boot>
+    <boot>4.2.1</boot>
     <maven.compiler.source>17</maven.compiler.source>
     <maven.compiler.target>17</maven.compiler.target>
     <maven.compiler.parameters>true</maven.compiler.parameters>

@@ -4,7 +4,7 @@
 
 say() { printf 'lockstep: %s\n' "$*" >&2; }
 
-# The feature release of the Java in a folder, such as 17; nothing if there is none.
+# The feature release of the Java in a folder, such as 25; nothing if there is none.
 release_of() {
   [ -x "$1/bin/java" ] || return 0
   local version=
@@ -41,14 +41,14 @@ find_java() {
   for home in "${JAVA_HOME:-}" "$(home_on_path)"; do
     if [ -n "$home" ]; then
       release=$(release_of "$home")
-      if [ "${release:-0}" -ge 17 ]; then
+      if [ "${release:-0}" -ge 25 ]; then
         java_home=$home
         return
       fi
       seen="$seen $home has ${release:+Java }${release:-no Java}."
     fi
   done
-  say "Java 17 or newer is required.${seen:- JAVA_HOME is not set, and java is not on the PATH.}" \
+  say "Java 25 or newer is required.${seen:- JAVA_HOME is not set, and java is not on the PATH.}" \
     "Install Java, or set JAVA_HOME to its directory."
   exit 1
 }

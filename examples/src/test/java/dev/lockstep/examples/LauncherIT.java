@@ -61,7 +61,7 @@ class LauncherIT {
     private Path standIns() throws IOException {
         Path home = checkout.resolve("stand-ins");
         Files.createDirectories(home.resolve("bin"));
-        Files.writeString(home.resolve("release"), "JAVA_VERSION=\"17\"\n");
+        Files.writeString(home.resolve("release"), "JAVA_VERSION=\"25\"\n");
         for (var script :
                 Map.of("mvn", MAVEN, "java", "echo the result", "javac", "").entrySet()) {
             Path file = Files.writeString(home.resolve("bin/" + script.getKey()), "#!/bin/sh\n" + script.getValue());

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.io.File;
 import java.io.IOException;
 import java.net.JarURLConnection;
+import java.net.URI;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.net.URLConnection;
@@ -42,7 +43,8 @@ class ChildClassPathTest {
     @Test
     void hasACopyOfAJarThatIsNoFile() throws IOException {
         try (JarFile inner = new JarFile(jar("nested").toFile())) {
-            URL manifest = new URL(null, "jar:file:/app.jar!/lib/inner.jar!/" + JarFile.MANIFEST_NAME, within(inner));
+            URL manifest =
+                    URL.of(URI.create("jar:file:/app.jar!/lib/inner.jar!/" + JarFile.MANIFEST_NAME), within(inner));
             ClassLoader loader = new ClassLoader(null) {
                 @Override
                 protected Enumeration<URL> findResources(String name) {
