@@ -167,6 +167,7 @@ public final class CopyScale {
         return (int) Math.max(2, (long) defaultValue * options.number("--percent") / 100);
     }
 
+    @SuppressWarnings("AnnotateFormatMethod")
     private static String format(String format, Object... values) {
         return String.format(Locale.ROOT, format, values);
     }

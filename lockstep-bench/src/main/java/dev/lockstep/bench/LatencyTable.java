@@ -72,6 +72,7 @@ record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
         return sorted[(int) (((long) sorted.length * perMille - 1) / 1_000)];
     }
 
+    @SuppressWarnings("AnnotateFormatMethod")
     private static String format(String pattern, Object... values) {
         return String.format(Locale.ROOT, pattern, values);
     }

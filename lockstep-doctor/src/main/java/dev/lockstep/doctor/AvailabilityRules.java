@@ -297,7 +297,7 @@ final class AvailabilityRules {
 
     private static void clocksApart(ObservedFacts facts, Reporter reporter) {
         List<Server> byClock = facts.servers()
-                .sorted(Comparator.comparing(Server::clockSkewMillis))
+                .sorted(Comparator.comparingLong(Server::clockSkewMillis))
                 .toList();
         if (byClock.isEmpty()) {
             return;

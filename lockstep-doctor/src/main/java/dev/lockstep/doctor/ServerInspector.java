@@ -160,7 +160,7 @@ final class ServerInspector {
                         }
                         return CompletableFuture.completedFuture(server);
                     }
-                    CompletableFuture<Void> unused = connection.close();
+                    CompletableFuture<Void> _ = connection.close();
                     return attemptsLeft > 1
                             ? inspectDataNode(connection, where, node, queries, attemptsLeft - 1)
                             : CompletableFuture.completedFuture(

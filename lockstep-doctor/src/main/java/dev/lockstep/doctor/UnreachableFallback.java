@@ -28,7 +28,7 @@ final class UnreachableFallback {
                     if (isUnreachable(watcher, server)) {
                         reply.complete(fallback.get());
                     } else {
-                        CompletableFuture<T> unused = orFallback(watcher, server, reply, fallback);
+                        CompletableFuture<T> _ = orFallback(watcher, server, reply, fallback);
                     }
                 });
         return reply;

@@ -18,6 +18,6 @@ public record DrillEndpoint(String id) {
 
     /** Throws an IllegalArgumentException if there is no such model; the message lists the known ones. */
     public DrillEndpoint {
-        var unused = EndpointModel.of(id);
+        var _ = EndpointModel.of(id);
     }
 }

@@ -248,7 +248,7 @@ public final class LocalServer {
         try (Stream<Path> all = Files.walk(spec.folder())) {
             Path latest = all.filter(path ->
                             path.toString().endsWith(".aof") && !path.toString().endsWith(".base.aof"))
-                    .max(Comparator.comparing(path -> path.toFile().lastModified()))
+                    .max(Comparator.comparingLong(path -> path.toFile().lastModified()))
                     .orElseThrow(() -> new LocalRedisException(
                             this + " has no AOF: appendonly is off, or the server was never" + " started"));
             try (FileChannel aof = FileChannel.open(latest, StandardOpenOption.WRITE)) {

@@ -279,7 +279,7 @@ public final class Proxy implements AutoCloseable {
     private void awaitDrained(Duration time, boolean endRequests) throws InterruptedException {
         CountDownLatch drained = new CountDownLatch(1);
         loop.execute(() -> relays.drain(drained, endRequests));
-        boolean unused = drained.await(TimeUnit.NANOSECONDS.convert(time), TimeUnit.NANOSECONDS);
+        boolean _ = drained.await(TimeUnit.NANOSECONDS.convert(time), TimeUnit.NANOSECONDS);
     }
 
     /** Closes all connections at once, and ends the threads. */

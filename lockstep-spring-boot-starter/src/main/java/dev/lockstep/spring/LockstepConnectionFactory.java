@@ -388,7 +388,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         private final RedisCodec<?, ?> codec;
         private final StatefulRedisConnection<?, ?> blockingConnection;
 
-        @SuppressWarnings("unchecked")
+        @SuppressWarnings({"unchecked", "ReferenceEquality"})
         Provider(RedisCodec<?, ?> codec) {
             this.codec = codec;
             // The superclass creates one provider for byte arrays and one for ByteBuffers, which the reactive API
@@ -451,6 +451,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         }
 
         @Override
+        @SuppressWarnings("ReferenceEquality")
         public CompletableFuture<Void> releaseAsync(StatefulConnection<?, ?> connection) {
             return connection == blockingConnection // all share it
                     ? CompletableFuture.completedFuture(null)

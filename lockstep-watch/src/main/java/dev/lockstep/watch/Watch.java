@@ -131,7 +131,7 @@ public final class Watch implements AutoCloseable {
         });
         long intervalNanos = DeploymentMonitor.INTERVAL.toNanos();
         long initialDelayNanos = intervalNanos - Math.floorMod(System.nanoTime(), intervalNanos) + CYCLE_OFFSET_NANOS;
-        var unused = loop.scheduleAtFixedRate(
+        var _ = loop.scheduleAtFixedRate(
                 loggingFailures(this::runCycle), initialDelayNanos, intervalNanos, TimeUnit.NANOSECONDS);
     }
 
@@ -257,7 +257,7 @@ public final class Watch implements AutoCloseable {
     }
 
     private void scheduleSoon(Runnable task) {
-        var unused = loop.schedule(loggingFailures(task), WRITE_POLL_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = loop.schedule(loggingFailures(task), WRITE_POLL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** Raises the alarms for new events and changed findings, and passes a new snapshot to the HTTP endpoints. */

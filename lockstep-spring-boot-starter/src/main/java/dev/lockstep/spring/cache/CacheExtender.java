@@ -168,6 +168,7 @@ final class CacheExtender {
         }
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private LockstepCache.Context contextOf(RedisCache cache) {
         RedisCacheWriter writer = cache.getNativeCache();
         return isAutoConfigured || writer == accessor.writer() ? context : features.contextOf(writer);

@@ -61,6 +61,7 @@ final class ScanRemoval {
     }
 
     /** Makes one step; true if it was the last. After a failure the next call repeats that step only. */
+    @SuppressWarnings("ReferenceEquality")
     boolean step() {
         boolean first = cursor == ScanCursor.INITIAL;
         KeyScanCursor<byte[]> page;

@@ -37,7 +37,7 @@ public final class CacheNames {
         this.exclusions = exclusions;
         patternsAndExclusions = Stream.concat(patterns.stream(), exclusions.stream())
                 .sorted(Comparator.comparing(CacheNames::hasWildcard)
-                        .thenComparing(pattern -> -pattern.length())
+                        .thenComparingInt(pattern -> -pattern.length())
                         .thenComparing(Comparator.naturalOrder()))
                 .toList();
         this.patterns = patternsAndExclusions.stream()

@@ -13,7 +13,7 @@ public final class StartupFailures {
 
     private StartupFailures() {}
 
-    private static final class Failure extends IllegalStateException {
+    static final class Failure extends IllegalStateException {
         private static final long serialVersionUID = 1;
 
         Failure(String message, @Nullable Throwable cause) {

@@ -20,6 +20,7 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
     private static final byte[] SAMPLE = "lockstep-probe".getBytes(StandardCharsets.UTF_8);
 
     /** What a connection factory must return on this thread; null unless a probe is running. */
+    @SuppressWarnings("ReferenceEquality")
     public static @Nullable RedisConnection stubConnection(RedisConnectionFactory requester) {
         Stub stub = ACTIVE_STUB.get();
         if (stub != null && stub.factory != requester) {

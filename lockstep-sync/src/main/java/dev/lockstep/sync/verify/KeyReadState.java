@@ -3,6 +3,7 @@ package dev.lockstep.sync.verify;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.verify.StreamedReply.ReplyHandler;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -116,11 +117,11 @@ final class KeyReadState<E extends ElementSink> {
             }
         }
         if (isTooLarge) {
-            return commands;
+            return Collections.unmodifiableList(commands);
         }
         commands.addAll(content.nextCommands(budget));
         if (!commands.isEmpty()) {
-            return commands;
+            return Collections.unmodifiableList(commands);
         }
         // A hash whose fields have all expired exists until the server deletes it, which a paused server cannot.
         if (type.equals("hash") && content.elementsRead == 0) {

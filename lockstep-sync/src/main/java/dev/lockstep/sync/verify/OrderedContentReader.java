@@ -2,6 +2,7 @@ package dev.lockstep.sync.verify;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -42,7 +43,7 @@ final class OrderedContentReader extends ContentReader {
             commands.add(range(nextRank, nextRank + size.elementsPerPage() - 1, size));
             nextRank += size.elementsPerPage();
         }
-        return commands;
+        return Collections.unmodifiableList(commands);
     }
 
     private ReadCommand range(long first, long last, ContentSize size) {

@@ -2,6 +2,7 @@ package dev.lockstep.sync.verify;
 
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -33,7 +34,7 @@ final class StringContentReader extends ContentReader {
         for (long pages = Math.min(budget.pages(), nextOffset * GROWTH / ContentSize.PAGE_BYTES); pages > 0; pages--) {
             commands.add(range(ContentSize.PAGE_BYTES).expecting(ContentSize.PAGE_BYTES));
         }
-        return commands;
+        return Collections.unmodifiableList(commands);
     }
 
     private ReadCommand range(int length) {

@@ -209,6 +209,7 @@ public final class Call {
     }
 
     /** Registers this write as unanswered. Until it ends, the same thread's reads of its keys go to the primary too. */
+    @SuppressWarnings("ReferenceEquality")
     public void countAsPendingWrite() {
         if (pendingWrite != null || (command instanceof Waited waited && waited.isAlone())) {
             return; // the thread of a single synchronous command cannot read before it returns
@@ -282,6 +283,7 @@ public final class Call {
         deadlineNanos = nanos;
     }
 
+    @SuppressWarnings("ReferenceEquality")
     public boolean isHeld() {
         return state == HELD;
     }
@@ -296,6 +298,7 @@ public final class Call {
     }
 
     /** Whether the call has ended, or its caller has cancelled it. */
+    @SuppressWarnings("ReferenceEquality")
     public boolean isDone() {
         return state == ENDED || command.isDone();
     }
@@ -337,6 +340,7 @@ public final class Call {
     }
 
     /** Returns the former state; null if the call has ended, and so stays as it is. */
+    @SuppressWarnings("ReferenceEquality")
     private @Nullable CallState transition(CallState next) {
         for (CallState current = state; current != ENDED; current = state) {
             if (STATE.compareAndSet(this, current, next)) {

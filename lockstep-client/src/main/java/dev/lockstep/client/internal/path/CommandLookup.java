@@ -125,6 +125,7 @@ public final class CommandLookup {
      *
      * @param pending the unanswered lookups of this sender, by command name
      */
+    @SuppressWarnings("ReferenceEquality")
     CompletableFuture<Flags> flagsOf(
             ProtocolKeyword type,
             Map<String, CompletableFuture<Flags>> pending,

@@ -233,6 +233,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
         writer.add(entry, entry.step == Step.QUEUE);
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private EncodedRequest takeEncoded(RedisCommand<?, ?, ?> command) {
         Encoded last = encoded;
         encoded = null;

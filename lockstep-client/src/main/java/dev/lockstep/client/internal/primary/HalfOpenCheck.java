@@ -126,6 +126,7 @@ final class HalfOpenCheck {
                         link.identity.runId(), link.reachedServer.standing().replicationId());
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private synchronized void discardProbe(Object probe) {
         if (currentProbe == probe) {
             currentProbe = null;
@@ -156,6 +157,7 @@ final class HalfOpenCheck {
         return reply;
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private synchronized boolean attachConnection(Object probe, Connection newConnection) {
         if (currentProbe == probe) {
             probeConnection = newConnection;
@@ -163,6 +165,7 @@ final class HalfOpenCheck {
         return currentProbe == probe;
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private synchronized void onProbeSucceeded(Object probe) {
         if (currentProbe == probe) {
             probeSucceededAtNanos = shard.scheduler.nowNanos();

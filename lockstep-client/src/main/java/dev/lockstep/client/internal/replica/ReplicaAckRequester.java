@@ -82,6 +82,7 @@ final class ReplicaAckRequester implements NodeLink.Handler, Attempt.Callback {
         shard.scheduler.schedule(delayNanos, () -> startRound(round));
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private void startRound(Object round) {
         NodeLink target;
         synchronized (this) {

@@ -50,13 +50,13 @@ final class ApplicationProcess implements ClientApplication {
 
     @Override
     public void start(long originNanos) {
-        var unused = pod.execute(program -> program.start(originNanos));
+        var _ = pod.execute(program -> program.start(originNanos));
     }
 
     /** Sends the roles only when they change, so that they cannot fill the pipe of a frozen process. */
     @Override
     public void tick() {
-        var unused = pod.status(); // throws if the process has ended
+        var _ = pod.status(); // throws if the process has ended
         NodeRoles currentRoles = roles.get();
         if (!currentRoles.equals(sentRoles)) {
             sentRoles = currentRoles;

@@ -26,12 +26,14 @@ final class RollbackLog {
         ownerships.add(new Ownership(session, actor, fromNanos, Long.MAX_VALUE));
     }
 
+    @SuppressWarnings("ReferenceEquality")
     synchronized void onSessionEnded(Object session, long untilNanos) {
         ownerships.replaceAll(ownership -> ownership.session == session
                 ? new Ownership(session, ownership.actor, ownership.fromNanos, untilNanos)
                 : ownership);
     }
 
+    @SuppressWarnings("ReferenceEquality")
     synchronized List<ReportedRollback> rollbacks() {
         List<ReportedRollback> rollbacks = new ArrayList<>();
         for (Notice notice : notices) {

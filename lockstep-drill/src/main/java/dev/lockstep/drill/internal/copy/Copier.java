@@ -168,6 +168,7 @@ final class Copier implements AutoCloseable {
     }
 
     /** Returns false if the state is that of a former process, or was printed before a freeze. */
+    @SuppressWarnings("ReferenceEquality")
     private synchronized boolean updateState(Process child, CopierState newState) {
         if (process != child || frozenProcess == child) {
             return false;
@@ -188,6 +189,7 @@ final class Copier implements AutoCloseable {
      * Reports an exit to its one recipient: the future of a superseded process, the future of the final run, the count of expected
      * refusals, or else {@code onExit}. Restarts the current copier if it should still run.
      */
+    @SuppressWarnings("ReferenceEquality")
     private synchronized void onProcessExited(Process child, String lastOutput) {
         CompletableFuture<Exit> supersededExit = supersededExits.remove(child);
         if (process != child && supersededExit == null) {

@@ -124,7 +124,7 @@ record CopyPlan(
                     settings.faults().contains(CopyFault.KILL_COPIER),
                     random));
         }
-        faults.sort(Comparator.comparing(PlannedFault::phase).thenComparing(PlannedFault::copiedFraction));
+        faults.sort(Comparator.comparing(PlannedFault::phase).thenComparingDouble(PlannedFault::copiedFraction));
         return new CopyPlan(source, target, distances, faults, null);
     }
 

@@ -272,7 +272,7 @@ final class CopyWriter implements AutoCloseable {
      */
     private static CompletableFuture<?> pipelineTransaction(
             RedisAsyncCommands<String, String> commands, CopyWrite write) {
-        var unused = commands.multi();
+        var _ = commands.multi();
         write.parts().forEach(part -> send(commands, part));
         return commands.exec().toCompletableFuture().thenAccept(result -> {
             if (result.wasDiscarded()) {

@@ -57,7 +57,7 @@ final class KnownValueMonitor implements AutoCloseable {
 
     /** Keeps reading the target on its own thread, until {@link #close}. */
     void start(LocalServer target) {
-        var unused = reader.scheduleWithFixedDelay(() -> poll(target), 0, POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = reader.scheduleWithFixedDelay(() -> poll(target), 0, POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** Reads all keys once. */

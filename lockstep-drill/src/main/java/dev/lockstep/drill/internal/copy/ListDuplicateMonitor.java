@@ -46,7 +46,7 @@ final class ListDuplicateMonitor implements AutoCloseable {
 
     /** Keeps reading on its own thread, until {@link #close}. */
     void start() {
-        var unused = reader.scheduleWithFixedDelay(this::poll, 0, POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+        var _ = reader.scheduleWithFixedDelay(this::poll, 0, POLL_INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** Reads all lists once. */

@@ -118,7 +118,7 @@ final class CacheAsideAdapter implements CacheAdapter {
     public void afterCommit(ChangedRows changed) throws Exception {
         delete(changed);
         if (doubleDelete) {
-            var unused = scheduler.schedule(
+            var _ = scheduler.schedule(
                     () -> {
                         delete(changed);
                         return changed;

@@ -93,14 +93,14 @@ final class Pods implements AutoCloseable {
 
     /** Makes all readers and writers call at once, regardless of their rate limit. Does not wait. */
     void wakeWorkers() {
-        var unused = executeOnAll(CacheProgram::wakeWorkers);
+        var _ = executeOnAll(CacheProgram::wakeWorkers);
     }
 
     /** Starts or ends a read burst (more reads, no writes) in all pods but the given one. Does not wait. */
     void setReadBurstExcept(int pod, boolean enabled) {
         for (Pod<CacheProgram, Status> other : pods) {
             if (other.number() != pod) {
-                var unused = other.execute(program -> program.setReadBurst(enabled));
+                var _ = other.execute(program -> program.setReadBurst(enabled));
             }
         }
     }

@@ -47,6 +47,6 @@ public final class CallBuckets {
     }
 
     private int[] buckets(Series series) {
-        return counts.computeIfAbsent(series, unused -> new int[bucketCount]);
+        return counts.computeIfAbsent(series, _ -> new int[bucketCount]);
     }
 }

@@ -82,6 +82,7 @@ record CatalogListing(boolean isMysql, Queries queries) {
             where nspname !~ '^(pg_|information_schema$)' and provolatile <> 'i' and prorettype <> 'trigger'::regtype
               and not exists (select from pg_depend where classid = p.tableoid and objid = p.oid and deptype = 'e')""";
 
+    @SuppressWarnings("InlineFormatString")
     private static final String MYSQL_RELATIONS = """
             select table_schema, table_name, table_type = 'VIEW', 0, 0, 0, '', '', '', 0, 1 from information_schema.tables
             where %s order by 1, 2""";

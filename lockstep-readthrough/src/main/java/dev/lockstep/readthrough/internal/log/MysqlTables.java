@@ -91,6 +91,7 @@ record MysqlTables(Map<Table, List<Dependency>> dependenciesByTable, ChangeLog.R
             from information_schema.columns where table_schema = ? and table_name = ?""";
 
     /** The creation time also shows a rebuild that has ended with the same columns. */
+    @SuppressWarnings("InlineFormatString")
     private static final String FINGERPRINT_QUERY = """
         select count(*), sum(crc32(concat_ws(' ', table_schema, table_name, create_time))) from information_schema.tables where %1$s
         union all

@@ -134,6 +134,7 @@ record PostgresCatalog(PostgresQueries queries) {
           where indrelid = attrelid and (indisprimary or indisreplident) and attnum = any (indkey::int2[])))
         group by attrelid having bool_and(attnotnull and attgenerated = '')""";
 
+    @SuppressWarnings("InlineFormatString")
     private static final String PUBLICATION_QUERY = """
         select pubinsert and pubupdate and pubdelete and pubtruncate and not pubviaroot,
           concat_ws(' ', oid, xmin,

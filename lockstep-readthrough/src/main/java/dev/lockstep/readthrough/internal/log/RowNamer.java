@@ -99,7 +99,7 @@ public final class RowNamer {
                 }
             }
         }
-        return names;
+        return Collections.unmodifiableList(names);
     }
 
     /** How far a query confirms that it finds only the rows that a key names. In ascending order. */

@@ -88,6 +88,7 @@ final class ObservedConnection implements InvocationHandler {
         return arguments != null && arguments[0] instanceof String sql ? sql : null;
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private static @Nullable Object forward(Object proxy, Object target, Method method, Object @Nullable [] arguments)
             throws Throwable {
         if (method.getName().equals("equals") && arguments != null) {

@@ -14,12 +14,14 @@ import org.springframework.util.ClassUtils;
  */
 public final class VersionCheck implements Condition {
 
+    @SuppressWarnings("InlineFormatString")
     private static final String UPGRADE_BOOT = """
             Lockstep needs Spring Boot 3.3 or newer, but found %s. Upgrade it:
               Maven, in spring-boot-starter-parent or the imported spring-boot-dependencies: <version>3.5.16</version>
               Gradle: id("org.springframework.boot") version "3.5.16"
             """;
 
+    @SuppressWarnings("InlineFormatString")
     private static final String USE_MANAGED_VERSION = """
             Lockstep needs %1$s or newer, but found %2$s. Use the version that Spring Boot %3$s manages:
               Remove the property %4$s, and any explicit version of %5$s in your build

@@ -325,6 +325,7 @@ public final class ConnectionSelector {
                 (proxy, method, arguments) -> route(proxy, method, arguments, mayBlock));
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private @Nullable Object route(Object proxy, Method method, Object @Nullable [] arguments, boolean mayBlock)
             throws Throwable {
         ExclusiveLease held = lease;

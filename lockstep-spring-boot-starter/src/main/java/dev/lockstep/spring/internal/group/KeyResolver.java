@@ -88,6 +88,7 @@ public final class KeyResolver {
     private final String allPrefixesNamespace;
 
     /** @param rootResolver the group's first resolver; null if this is that one */
+    @SuppressWarnings("ReferenceEquality")
     public KeyResolver(
             CacheGroup group, CacheDefinition definition, String serverVariant, @Nullable KeyResolver rootResolver) {
         this.group = group;

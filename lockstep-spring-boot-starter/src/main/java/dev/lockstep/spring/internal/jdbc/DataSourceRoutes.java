@@ -42,6 +42,7 @@ public final class DataSourceRoutes {
     }
 
     /** Registers a DataSource of the application if it shares a delegate with the cache's. */
+    @SuppressWarnings("ReferenceEquality")
     synchronized void add(DataSource candidate) {
         if (related.containsKey(candidate)) {
             return;

@@ -239,6 +239,7 @@ public final class DataSourceWatcher implements BeanPostProcessor {
         }
 
         @Override
+        @SuppressWarnings("ReferenceEquality")
         protected DataSource obtainDataSource() {
             DataSource source = super.obtainDataSource();
             return source == pool ? watched : source;
@@ -246,6 +247,7 @@ public final class DataSourceWatcher implements BeanPostProcessor {
 
         /** Returns the proxy during a cache load, which may use the DataSource directly. */
         @Override
+        @SuppressWarnings("ReferenceEquality")
         public @Nullable DataSource getDataSource() {
             DataSource source = super.getDataSource();
             return source == pool && CachedCall.isLoading() ? watched : source;

@@ -309,6 +309,7 @@ public final class JdbcSource implements ValueSource {
     }
 
     @Override
+    @SuppressWarnings("ReferenceEquality")
     public boolean recordsBoundConnection() {
         DataSource bound = routes.boundDataSource();
         if (bound == null) {

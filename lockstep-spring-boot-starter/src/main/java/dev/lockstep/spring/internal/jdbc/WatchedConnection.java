@@ -59,6 +59,7 @@ final class WatchedConnection implements InvocationHandler {
     }
 
     @Override
+    @SuppressWarnings("ReferenceEquality")
     public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
         if (method.getName().equals("equals")) {
             return proxy == arguments[0];
@@ -84,6 +85,7 @@ final class WatchedConnection implements InvocationHandler {
     }
 
     /** A plain statement gets its SQL later. */
+    @SuppressWarnings("ReferenceEquality")
     private static Statement wrapStatement(Statement statement) {
         return proxy(statement, Statement.class, (proxy, method, arguments) -> {
             if (method.getName().equals("equals")) {

@@ -77,6 +77,7 @@ public final class SpringCacheFormat extends RedisCache implements ValueCodec<Ob
     }
 
     /** Compares a value from the cache with a newly loaded one, which first goes through the same serialization round trip. */
+    @SuppressWarnings("ReferenceEquality")
     public boolean hasSameEncoding(@Nullable Object cached, @Nullable Object loaded) {
         if (cached == null || loaded == null) {
             return cached == loaded;

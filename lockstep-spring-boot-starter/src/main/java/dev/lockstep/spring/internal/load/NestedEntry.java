@@ -24,6 +24,7 @@ public final class NestedEntry {
     }
 
     /** Null unless this thread is running a load from the cache's database. */
+    @SuppressWarnings("ReferenceEquality")
     public static @Nullable NestedEntry of(LoadTarget cache, ResolvedKey key) {
         for (PendingLoad load : CachedCall.runningLoads()) {
             if (load.source == cache.group().source()) {

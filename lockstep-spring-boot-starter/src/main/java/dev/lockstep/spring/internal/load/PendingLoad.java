@@ -211,6 +211,7 @@ public final class PendingLoad {
      *
      * @param isEnlisted whether the connection was already in a transaction when the DataSource returned it
      */
+    @SuppressWarnings("ReferenceEquality")
     public void onStatement(ValueSource statementSource, Connection connection, boolean isEnlisted) {
         if (statementSource == source) {
             queryCount.incrementAndGet();
@@ -309,6 +310,7 @@ public final class PendingLoad {
     }
 
     /** Checks a transaction that is about to commit on this thread during the load, since the value may have been read in it. */
+    @SuppressWarnings("ReferenceEquality")
     void onCommit() {
         boolean isOwnTransaction = requiresNew && source.boundConnection() != boundAtLookup;
         ownTransactionCommitted |= isOwnTransaction;

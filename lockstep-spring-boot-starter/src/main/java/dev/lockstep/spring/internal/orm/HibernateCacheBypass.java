@@ -62,6 +62,7 @@ public final class HibernateCacheBypass implements ServiceContributor {
         }
 
         @Override
+        @SuppressWarnings("ReferenceEquality")
         public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
             String name = method.getName();
             if (name.equals("equals")) {

@@ -168,7 +168,7 @@ public final class NotifyingResponse extends HttpServletResponseWrapper {
         if (writer == null) {
             PrintWriter delegate = super.getWriter();
             writer = new PrintWriter(new NotifyingWriter(delegate)) {
-                /** Only the container's writer knows that the client has gone. */
+                // Only the container's writer knows that the client has gone.
                 @Override
                 public boolean checkError() {
                     return super.checkError() || delegate.checkError();

@@ -17,6 +17,7 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 public record SessionFactories(@Nullable TokenPartMatcher main, List<TokenPartMatcher> others) {
 
     /** The factories that exist now. This creates no lazy factory except the main one. */
+    @SuppressWarnings("ReferenceEquality")
     public static SessionFactories of(ConfigurableListableBeanFactory beans) {
         Object main = beans.getBeanProvider(RedisConnectionFactory.class).getIfUnique();
         List<TokenPartMatcher> others = new ArrayList<>();

@@ -375,6 +375,7 @@ public final class ApplyPlanner {
     }
 
     /** The same RESTORE with a payload that the target accepts. */
+    @SuppressWarnings("ReferenceEquality")
     private SlotCommand withConvertedPayload(SlotCommand command) {
         byte[] payload = command.args().bytes(3);
         byte[] key = command.args().bytes(1);

@@ -12,6 +12,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -386,7 +387,7 @@ public final class MomentSelector {
                         + RecordedIncident.formatCount(other.last().keyCount()) + " keys");
             }
         }
-        return warnings;
+        return Collections.unmodifiableList(warnings);
     }
 
     /**

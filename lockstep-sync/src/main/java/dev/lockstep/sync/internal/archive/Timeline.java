@@ -6,6 +6,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
@@ -147,7 +148,7 @@ final class Timeline {
             }
             requiredRuns.add(best);
         }
-        return requiredRuns;
+        return Collections.unmodifiableList(requiredRuns);
     }
 
     /** In recording order. */

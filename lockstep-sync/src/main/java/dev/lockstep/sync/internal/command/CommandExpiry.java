@@ -4,6 +4,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.function.LongUnaryOperator;
@@ -49,7 +50,7 @@ public final class CommandExpiry {
         for (int i = isTransferredBy(command) && keyIndexes.length > 1 ? 1 : 0; i < keyIndexes.length; i++) {
             keys.add(DatabaseKey.of(otherDatabase < 0 ? database : otherDatabase, args.bytes(keyIndexes[i])));
         }
-        return keys;
+        return Collections.unmodifiableList(keys);
     }
 
     private static boolean maySetExpiry(ReplicatedCommand command, RespCommand args) {

@@ -33,6 +33,7 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
      * Whether the patterns select a key. A load of files may build a key under a temporary name that wraps its final name; the patterns are
      * applied to the final name.
      */
+    @SuppressWarnings("ReferenceEquality")
     public boolean matchesFinalName(byte[] key) {
         if (isAll()) {
             return true;

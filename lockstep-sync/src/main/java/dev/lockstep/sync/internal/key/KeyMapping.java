@@ -187,6 +187,7 @@ public final class KeyMapping {
     }
 
     /** Why a key of the source cannot have its name at the target, as text for the user; null if it can. */
+    @SuppressWarnings("ReferenceEquality")
     public @Nullable String findConflict(byte[] source) {
         // applyPrefixes returns the same array if no prefix matches. Such a key conflicts if it begins with one of the
         // new prefixes.

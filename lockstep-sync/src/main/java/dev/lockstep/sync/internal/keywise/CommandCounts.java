@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.ChangeDetection;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
@@ -66,7 +67,7 @@ record CommandCounts(Map<String, Long> calls) {
                 }
             }
         });
-        return unreported;
+        return Collections.unmodifiableSet(unreported);
     }
 
     /** {@code CONFIG RESETSTAT} hides the commands before it. It shows in a count that has fallen, at least that of our own INFO. */

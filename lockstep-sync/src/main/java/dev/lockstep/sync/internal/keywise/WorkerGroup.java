@@ -11,7 +11,7 @@ import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.sink.TargetSweep;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashMap;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -41,7 +41,7 @@ final class WorkerGroup {
 
     private final FunctionLibraryCopier functions;
     private final AtomicInteger workersInFirstRound;
-    private final Map<CompletableFuture<Void>, Integer> caughtUpWorkersByRequest = new HashMap<>();
+    private final IdentityHashMap<CompletableFuture<Void>, Integer> caughtUpWorkersByRequest = new IdentityHashMap<>();
     /** Up to when the target has each worker's writes, in epoch milliseconds. */
     private final Map<DirtyKeyQueue, Long> syncedMillisByWorker = new ConcurrentHashMap<>();
 

@@ -121,6 +121,7 @@ public final class FilePlanner {
     }
 
     /** A planned command with provisional expiry times. */
+    @SuppressWarnings("ReferenceEquality")
     RespCommand withProvisionalTimes(RespCommand args) {
         ReplicatedCommand command = ReplicatedCommand.of(args);
         if (command == null) {

@@ -21,6 +21,7 @@ import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -198,7 +199,7 @@ final class TargetLoader {
             groups.add(sharing); // first, because it takes longest
         }
         servers.stream().filter(server -> !sharesSlots(server)).forEach(server -> groups.add(List.of(server)));
-        return groups;
+        return Collections.unmodifiableList(groups);
     }
 
     private boolean sharesSlots(VerifiedServerData server) {

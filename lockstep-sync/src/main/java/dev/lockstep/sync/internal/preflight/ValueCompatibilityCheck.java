@@ -23,6 +23,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Keyspace;
 import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -112,7 +113,7 @@ final class ValueCompatibilityCheck {
                             + ", but targets older than Redis 7.0 do not support functions",
                     "Remove them at the source with FUNCTION DELETE, or choose a newer target"));
         }
-        return findings;
+        return Collections.unmodifiableList(findings);
     }
 
     /** @param formatGap the types and features that the source's RDB format has and the target's lacks */

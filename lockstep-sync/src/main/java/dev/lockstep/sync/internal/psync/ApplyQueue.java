@@ -133,6 +133,7 @@ final class ApplyQueue<N> {
         }
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private SlotQueue newQueue(int slot, long checkpoint) {
         if (queues[slot / SLOTS_PER_PAGE] == EMPTY_PAGE) {
             queues[slot / SLOTS_PER_PAGE] = new SlotQueue[SLOTS_PER_PAGE];

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
@@ -121,7 +122,7 @@ final class UnknownCommandResolver {
         for (int i = keyRange.first(); i <= Math.min(last, args.argCount() - 1); i += Math.max(1, keyRange.step())) {
             keys.add(args.bytes(i));
         }
-        return keys;
+        return Collections.unmodifiableList(keys);
     }
 
     private CommandInfo infoOf(String name) throws RetryLaterException, InterruptedException {

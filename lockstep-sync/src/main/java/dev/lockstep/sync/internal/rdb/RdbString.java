@@ -75,6 +75,7 @@ public final class RdbString {
     }
 
     /** As {@code read}, but copies raw bytes, so that the caller may reuse the buffer. */
+    @SuppressWarnings("ReferenceEquality")
     boolean readCopy(byte[] buffer, int offset, int end, int maxBytes) {
         if (!read(buffer, offset, end, maxBytes)) {
             return false;

@@ -41,7 +41,7 @@ public final class KeyConflicts {
                 .toList());
         Set<String> conflicts = new LinkedHashSet<>();
         while (!unscanned.isEmpty()) {
-            int database = unscanned.remove(0);
+            int database = unscanned.remove(/* index */ 0);
             List<Integer> merged = selection.mergedWith(database).stream()
                     .filter(unscanned::contains)
                     .toList();

@@ -161,6 +161,7 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
         }
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private void onAttemptCompleted(Object attempt, @Nullable C opened, @Nullable Throwable failure) {
         if (currentAttempt != attempt) {
             if (opened != null) {
@@ -204,6 +205,7 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
         }
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private void onChannelClosed(C closedConnection) {
         if (connection == closedConnection) {
             connection = null;

@@ -132,7 +132,7 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
                 ? Kind.NO_PRIMARY
                 : findings.stream()
                         .map(finding -> finding.problem().kind())
-                        .min(Comparator.comparing(Diagnosis::priority))
+                        .min(Comparator.comparingInt(Diagnosis::priority))
                         .orElse(Kind.UNREACHABLE);
         if (kind == Kind.UNREACHABLE && isClusterWithPrimary()) {
             kind = Kind.NO_PRIMARY;

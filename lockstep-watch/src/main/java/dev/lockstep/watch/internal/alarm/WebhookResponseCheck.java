@@ -122,7 +122,7 @@ final class WebhookResponseCheck {
             text = body;
         }
         for (String secret : secrets.stream()
-                .sorted(Comparator.comparing(String::length).reversed())
+                .sorted(Comparator.comparingInt(String::length).reversed())
                 .toList()) {
             text = text.replace(secret, "***");
         }

@@ -5,6 +5,7 @@ import dev.lockstep.topology.SlotRange;
 import dev.lockstep.watch.internal.model.Loss;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -72,7 +73,7 @@ final class SlotMoveLossDetector {
                 detectLoss(move, currentShards, data, nowMillis).ifPresent(losses::add);
             }
         }
-        return losses;
+        return Collections.unmodifiableList(losses);
     }
 
     private Optional<Loss> detectLoss(

@@ -136,7 +136,7 @@ public final class Http {
     private static int awaitStatus(HttpURLConnection connection, Duration timeout) throws IOException {
         connection.connect();
         CompletableFuture<Boolean> expired = new CompletableFuture<>();
-        var unused = expired.completeOnTimeout(true, timeout.toMillis(), TimeUnit.MILLISECONDS)
+        var _ = expired.completeOnTimeout(true, timeout.toMillis(), TimeUnit.MILLISECONDS)
                 .thenAccept(isExpired -> {
                     if (isExpired) {
                         connection.disconnect();

@@ -88,7 +88,7 @@ public record HttpProxy(String host, int port, @Nullable UrlCredentials login) {
             connection.setAuthenticator(new Authenticator() {
                 private boolean attempted;
 
-                /** Only once, or the JDK would present a wrong password twenty times. */
+                // Only once, or the JDK would present a wrong password twenty times.
                 @Override
                 protected @Nullable PasswordAuthentication getPasswordAuthentication() {
                     if (attempted || getRequestorType() != RequestorType.PROXY) {

@@ -46,7 +46,7 @@ public final class Json {
             }
         });
         messages.addDeserializer(Message.class, new ValueDeserializer<Message>() {
-            /** Null for a message of another release, so that the English field is used. */
+            // Null for a message of another release, so that the English field is used.
             @Override
             public @Nullable Message deserialize(JsonParser in, DeserializationContext context) {
                 return Message.fromData(context.readValue(in, Object.class)).orElse(null);

@@ -6,6 +6,7 @@ import dev.lockstep.watch.CopyState.Comparison;
 import dev.lockstep.watch.internal.model.Texts;
 import dev.lockstep.watch.internal.model.WatchState.MemberView;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -89,7 +90,7 @@ final class CopyMembers {
         });
         members.addAll(foreign);
         unidentified.forEach(result -> members.add(result.toView(null, MemberView.UNREACHABLE)));
-        return members;
+        return Collections.unmodifiableList(members);
     }
 
     /** An empty list for each member name. If the results disagree on the member count, the most frequent count wins. */
