@@ -8,6 +8,7 @@ import dev.lockstep.local.Link;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
 import java.util.List;
@@ -43,7 +44,7 @@ class IsolationIT {
     @Test
     void aClientWarnsOfAReplacedPrimaryOrHoldsItsCallsForTheNewOne() {
         try (LocalDeployment redis = LocalRedis.sentinel().links(true).start();
-                LogLines log = new LogLines();
+                LogLines log = new LogLines("dev.lockstep");
                 Lockstep warning = Lockstep.connect(redis.uri());
                 Lockstep holding = holding(redis);
                 var exclusive = holding.exclusive()) {

@@ -7,6 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import io.lettuce.core.RedisFuture;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import java.time.Duration;
@@ -272,7 +273,7 @@ class LostWritesIT {
                         .config("appendonly", "yes")
                         .config("appendfsync", "always")
                         .start();
-                LogLines log = new LogLines();
+                LogLines log = new LogLines("dev.lockstep");
                 Lockstep cache =
                         Lockstep.builder(redis.uri()).listener(listener).connect()) {
             LocalServer primary = redis.primary();

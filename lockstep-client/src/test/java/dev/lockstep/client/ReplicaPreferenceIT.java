@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import io.lettuce.core.ReadFrom;
@@ -98,7 +99,7 @@ class ReplicaPreferenceIT {
     @Test
     void aZoneSelectsByWhatTheServerReports() {
         try (LocalDeployment redis = LocalRedis.sentinel().replicas(2).start();
-                LogLines log = new LogLines();
+                LogLines log = new LogLines("dev.lockstep");
                 Lockstep cache = connect(redis, "zone:eu-1a")) {
             LocalServer near = redis.replicas().get(1);
             awaitShare(cache, near, READS / 2);

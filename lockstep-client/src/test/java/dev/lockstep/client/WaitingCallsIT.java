@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.XReadArgs;
@@ -60,7 +61,7 @@ class WaitingCallsIT {
     void callsOutlastTheConfiguredTimeoutOnlyIfAskedTo() {
         try (LocalDeployment redis =
                         LocalRedis.sentinel().downAfter(Duration.ofSeconds(4)).start();
-                LogLines log = new LogLines();
+                LogLines log = new LogLines("dev.lockstep");
                 Lockstep warned = builder(redis, 1).connectLater();
                 Lockstep longEnough = builder(redis, 7).connectLater();
                 Lockstep waiting = builder(redis, 1).waitForFailover(true).connectLater()) {

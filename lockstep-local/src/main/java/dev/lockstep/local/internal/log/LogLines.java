@@ -45,6 +45,13 @@ public final class LogLines implements AutoCloseable {
         return events().map(ILoggingEvent::getFormattedMessage).toList();
     }
 
+    /** The lines that have all these fragments. Here a line begins with its level, such as {@code WARN}. */
+    public List<String> containing(String... fragments) {
+        return events().map(event -> event.getLevel() + " " + event.getFormattedMessage())
+                .filter(line -> Stream.of(fragments).allMatch(line::contains))
+                .toList();
+    }
+
     public boolean hasLineWith(String... fragments) {
         return lines().stream().anyMatch(line -> Stream.of(fragments).allMatch(line::contains));
     }
