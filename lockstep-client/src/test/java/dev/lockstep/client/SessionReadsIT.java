@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.Deployment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -99,8 +100,34 @@ class SessionReadsIT {
                 patient.primary().sync().set("key", "v" + i);
                 assertThat(patient.replica().sync().get("key")).isEqualTo("v" + i);
             }
-            assertThat(patient.stats().replicaReads() - before).isEqualTo(20);
+            assertThat(patient.stats().replicaReads() - before)
+                    .as("with %d fallbacks", patient.stats().fallbacks())
+                    .isEqualTo(20);
             assertThat(patient.stats().staleAnswersPrevented()).isPositive();
+        }
+    }
+
+    @Test
+    void aReadThatRacesThePositionOfItsWriteStillGoesToAReplica() {
+        Duration patience = Duration.ofSeconds(20);
+        Deployment deployment = Deployment.parse(redis.uri()).toBuilder()
+                .socketTimeout(patience)
+                .timeout(patience.multipliedBy(2))
+                .build();
+        try (Lockstep patient =
+                Lockstep.builder(deployment).replicaPatience(patience).connect()) {
+            await().atMost(patience).until(() -> {
+                patient.replica().sync().get("key");
+                return patient.stats().replicaReads() > 0;
+            });
+            long before = patient.stats().primaryReads();
+
+            for (int i = 0; i < 3_000; i++) {
+                patient.primary().sync().set("key", "v" + i);
+                patient.replica().sync().get("key");
+            }
+
+            assertThat(patient.stats().primaryReads()).isEqualTo(before);
         }
     }
 

@@ -291,8 +291,12 @@ public final class ReplicaRouter {
         PositionMark unresolved = resolveRequiredPosition(call);
         if (unresolved == null) {
             sendToFreshReplica(call);
-        } else {
+        } else if (!unresolved.isResolved()) {
             awaitMarkOrUsePrimary(call, unresolved);
+        } else if (resolveRequiredPosition(call) == null) { // the position has arrived just now
+            sendToFreshReplica(call);
+        } else {
+            readFromPrimary(call); // the primary has not reported this position, and never will
         }
     }
 
@@ -394,10 +398,6 @@ public final class ReplicaRouter {
     }
 
     private void awaitMarkOrUsePrimary(Call call, PositionMark mark) {
-        if (mark.isResolved()) {
-            readFromPrimary(call); // the primary has not reported this position, and never will
-            return;
-        }
         // Makes the primary's connection send INFO without delay, which resolves the mark.
         primary.trackPositionEagerly();
         if (call.policy.waitForReplica() && isPrimaryOpen()) {
