@@ -9,7 +9,6 @@ import dev.lockstep.spring.cache.OutageState.Operation;
 import dev.lockstep.spring.cache.WriterParts.ClearStrategy;
 import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.Expiries;
-import dev.lockstep.spring.internal.PinnedKeyCache;
 import dev.lockstep.spring.internal.ValueLoaders;
 import dev.lockstep.topology.internal.Causes;
 import java.nio.ByteBuffer;
@@ -18,7 +17,6 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -150,7 +148,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         return near.isFreshFor(redisKey, session) ? countAndDecode(redisKey, found) : super.lookup(key);
     }
 
-    private RuntimeException translated(RuntimeException failure) {
+    RuntimeException translated(RuntimeException failure) {
         RuntimeException springException = context.factory().translateExceptionIfPossible(failure);
         return springException == null ? failure : springException;
     }
@@ -567,54 +565,8 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
     }
 
-    /** @param timeout of each command; null for that of the client */
-    void removeAll(CacheScope scope, @Nullable Duration timeout) {
-        CacheCommand.resultOf(CacheCommand.<Void>blocking(() -> {
-                    removeAll(scope);
-                    return null;
-                })
-                .send(timeout));
-    }
-
-    private void removeAll(CacheScope scope) {
-        if (context.clearStrategy() != ClearStrategy.KEYS) {
-            // Runs the writer's own clear() on the pattern that the scope has captured.
-            new PinnedKeyCache(this, scope.patternBytes()).clear();
-            return;
-        }
-        BooleanSupplier removal = incrementalRemoval(scope);
-        boolean done;
-        do {
-            done = removal.getAsBoolean();
-        } while (!done);
-    }
-
-    /** As {@link #removeAll}, one step per call; true after the last. A failed step can be repeated. */
-    BooleanSupplier incrementalRemoval(CacheScope scope) {
-        ScanRemoval scan = new ScanRemoval(
-                context.factory(),
-                scope.patternBytes(),
-                pendingChanges::wasPutSinceClear,
-                count -> context.statistics().incDeletesBy(getName(), count));
-        return () -> {
-            if (context.clearStrategy() != ClearStrategy.CUSTOM && !scope.hasWildcardPrefix()) {
-                try {
-                    return scan.step();
-                } catch (RuntimeException e) {
-                    if (!isForbidden(e)) {
-                        throw translated(e);
-                    }
-                }
-            }
-            new PinnedKeyCache(this, scope.patternBytes()).clear();
-            return true;
-        };
-    }
-
-    /** The Redis user's ACL may allow only the commands that Spring uses. */
-    private static boolean isForbidden(RuntimeException failure) {
-        String message = OutageTracker.reasonOf(failure);
-        return message.contains("NOPERM") || message.contains("ERR unknown command");
+    ScopeRemover removerOf(CacheScope scope) {
+        return new ScopeRemover(scope, context, pendingChanges::wasPutSinceClear);
     }
 
     /** Drops a key that this JVM has changed, without waiting for the invalidation. */

@@ -288,7 +288,7 @@ final class OutageTracker implements AutoCloseable {
         if (byShard.values().stream().noneMatch(outage -> outage.state().wasUnreachable())
                 && !pendingClears.has(scope)) {
             try {
-                scope.cache().removeAll(scope, updateTimeout);
+                scope.cache().removerOf(scope).removeAll(updateTimeout);
                 return;
             } catch (RuntimeException e) {
                 throwUnlessTolerated(e);

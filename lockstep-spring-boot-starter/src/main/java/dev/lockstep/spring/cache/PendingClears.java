@@ -142,7 +142,7 @@ final class PendingClears implements AutoCloseable {
         PendingClear(CacheScope scope, long servedRequests) {
             this.scope = scope;
             this.servedRequests = servedRequests;
-            this.removal = scope.cache().incrementalRemoval(scope);
+            this.removal = scope.cache().removerOf(scope).incrementalRemoval();
         }
 
         void schedule(long delayMillis) {

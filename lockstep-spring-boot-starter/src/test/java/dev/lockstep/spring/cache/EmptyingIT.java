@@ -125,7 +125,7 @@ class EmptyingIT {
                 fill(application, "other::", 19);
                 fill(application, "prices::", 1);
                 LockstepCache prices = (LockstepCache) cache(application, "prices");
-                BooleanSupplier removal = prices.incrementalRemoval(prices.scope());
+                BooleanSupplier removal = prices.removerOf(prices.scope()).incrementalRemoval();
                 for (int i = 0; i < 15; i++) {
                     assertThat(removal.getAsBoolean()).isFalse();
                 }
@@ -149,7 +149,7 @@ class EmptyingIT {
                         .until(() -> servers.replicas().stream()
                                 .allMatch(replica -> "10000".equals("" + replica.command("DBSIZE"))));
                 LockstepCache prices = (LockstepCache) cache(application, "prices");
-                BooleanSupplier removal = prices.incrementalRemoval(prices.scope());
+                BooleanSupplier removal = prices.removerOf(prices.scope()).incrementalRemoval();
                 assertThat(removal.getAsBoolean()).isFalse();
                 servers.primary().kill();
                 await().atMost(SOON).ignoreExceptions().until(removal::getAsBoolean);

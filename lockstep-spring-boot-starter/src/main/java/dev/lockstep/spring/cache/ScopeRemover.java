@@ -1,0 +1,66 @@
+package dev.lockstep.spring.cache;
+
+import dev.lockstep.spring.cache.WriterParts.ClearStrategy;
+import dev.lockstep.spring.internal.PinnedKeyCache;
+import java.time.Duration;
+import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Deletes a cache's entries under one key prefix from Redis, by SCAN or by the writer's own strategy.
+ *
+ * @param isKept the keys that a SCAN leaves alone
+ */
+record ScopeRemover(CacheScope scope, LockstepCache.Context context, Predicate<byte[]> isKept) {
+
+    /** @param timeout of each command; null for that of the client */
+    void removeAll(@Nullable Duration timeout) {
+        CacheCommand.resultOf(CacheCommand.<Void>blocking(() -> {
+                    removeAll();
+                    return null;
+                })
+                .send(timeout));
+    }
+
+    private void removeAll() {
+        if (context.clearStrategy() != ClearStrategy.KEYS) {
+            // Runs the writer's own clear() on the pattern that the scope has captured.
+            new PinnedKeyCache(scope.cache(), scope.patternBytes()).clear();
+            return;
+        }
+        BooleanSupplier removal = incrementalRemoval();
+        boolean done;
+        do {
+            done = removal.getAsBoolean();
+        } while (!done);
+    }
+
+    /** As {@link #removeAll}, one step per call; true after the last. A failed step can be repeated. */
+    BooleanSupplier incrementalRemoval() {
+        ScanRemoval scan = new ScanRemoval(
+                context.factory(),
+                scope.patternBytes(),
+                isKept,
+                count -> context.statistics().incDeletesBy(scope.cache().getName(), count));
+        return () -> {
+            if (context.clearStrategy() != ClearStrategy.CUSTOM && !scope.hasWildcardPrefix()) {
+                try {
+                    return scan.step();
+                } catch (RuntimeException e) {
+                    if (!isForbidden(e)) {
+                        throw scope.cache().translated(e);
+                    }
+                }
+            }
+            new PinnedKeyCache(scope.cache(), scope.patternBytes()).clear();
+            return true;
+        };
+    }
+
+    /** The Redis user's ACL may allow only the commands that Spring uses. */
+    private static boolean isForbidden(RuntimeException failure) {
+        String message = OutageTracker.reasonOf(failure);
+        return message.contains("NOPERM") || message.contains("ERR unknown command");
+    }
+}
