@@ -37,6 +37,7 @@ public final class Child implements AutoCloseable {
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:TieredStopAtLevel=1",
                 "-Dlockstep.server-bin=" + System.getProperty("lockstep.server-bin", ""),
+                "--enable-native-access=ALL-UNNAMED", // as in the manifest of the command's jar
                 "-cp",
                 System.getProperty("java.class.path"),
                 Main.class.getName()));

@@ -96,6 +96,7 @@ final class Copier implements AutoCloseable {
                 "-Xmx256m",
                 "-XX:+UseSerialGC",
                 "-XX:TieredStopAtLevel=1",
+                "--enable-native-access=ALL-UNNAMED", // as in the manifest of the command's jar
                 "-cp",
                 System.getProperty("java.class.path"),
                 mainClass.getName());

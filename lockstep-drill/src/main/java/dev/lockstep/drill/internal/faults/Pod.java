@@ -90,7 +90,8 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
         command.addAll(List.of(options));
         String classPath = ChildClassPath.of(program.getClassLoader(), folder)
                 + jars.stream().map(jar -> File.pathSeparator + jar).collect(Collectors.joining());
-        command.addAll(List.of("-cp", classPath, PodMain.class.getName(), program.getName()));
+        command.addAll(List.of(
+                "--enable-native-access=ALL-UNNAMED", "-cp", classPath, PodMain.class.getName(), program.getName()));
         return command;
     }
 
