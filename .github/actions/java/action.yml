@@ -10,4 +10,5 @@ runs:
         cache: maven
     # The scripts call mvn, and that of the runner may be too old.
     - shell: bash
-      run: ./mvnw -B --version | tr -d '\r' | sed -n 's|^Maven home: \(.*\)|\1/bin|p' >> "$GITHUB_PATH"
+      run: |
+        ./mvnw -B --version | tr -d '\r' | sed -n 's|^Maven home: \(.*\)|\1/bin|p' >> "$GITHUB_PATH"
