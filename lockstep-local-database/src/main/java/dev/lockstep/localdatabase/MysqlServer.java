@@ -8,6 +8,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.sql.Connection;
+import java.sql.Driver;
 import java.sql.DriverManager;
 import java.sql.ResultSet;
 import java.sql.SQLException;
@@ -27,14 +28,16 @@ final class MysqlServer extends LocalDatabase {
     private final Path program;
     private final List<String> options;
     private final boolean mariaDb;
+    private final boolean driverRequiresTls;
     private @Nullable Process process;
 
-    private MysqlServer(Path program, List<String> options, boolean mariaDb) {
+    private MysqlServer(Path program, List<String> options, boolean mariaDb, boolean driverRequiresTls) {
         // The signal with which leftover processes are ended at cleanup.
         super(new ServerWorkspace("KILL"));
         this.program = program;
         this.options = options;
         this.mariaDb = mariaDb;
+        this.driverRequiresTls = driverRequiresTls;
     }
 
     static MysqlServer forBinary(Path program, List<String> options) {
@@ -43,15 +46,22 @@ final class MysqlServer extends LocalDatabase {
                     + " Run `.ci/servers DIR mariadb-10.11`, and pass the path that it prints.");
         }
         boolean mariaDb = program.toFile().getName().startsWith("mariadb");
+        Driver driver;
         try {
-            DriverManager.getDriver(mariaDb ? "jdbc:mariadb://127.0.0.1/" : "jdbc:mysql://127.0.0.1/");
+            driver = DriverManager.getDriver(mariaDb ? "jdbc:mariadb://127.0.0.1/" : "jdbc:mysql://127.0.0.1/");
         } catch (SQLException e) {
             throw new IllegalArgumentException(
                     "No JDBC driver for " + program + ". Add the dependency "
                             + (mariaDb ? "org.mariadb.jdbc:mariadb-java-client." : "com.mysql:mysql-connector-j."),
                     e);
         }
-        return new MysqlServer(program.toAbsolutePath(), options, mariaDb);
+        return new MysqlServer(program.toAbsolutePath(), options, mariaDb, mariaDb && driver.getMajorVersion() >= 4);
+    }
+
+    /** MariaDB Connector/J demands TLS by default since 4.0, and this server has no certificate that it would trust. */
+    @Override
+    String url(int port, String database, String user) {
+        return super.url(port, database, user) + (driverRequiresTls ? "&sslMode=disable" : "");
     }
 
     @Override

@@ -135,7 +135,7 @@ class BinlogTlsIT {
     @Test
     void takesTheSettingsOfADataSourceThatHidesThem() throws Exception {
         try (HikariDataSource pool = new HikariDataSource()) {
-            pool.setJdbcUrl(server.url("", "certified"));
+            pool.setJdbcUrl(server.url("", "certified").replace("&sslMode=disable", ""));
             pool.setMaximumPoolSize(1);
             pool.setDataSourceProperties(toProperties(expand("sslMode=VERIFY_IDENTITY&$TRUST&$KEY")));
             DataSource opaque = (DataSource) Proxy.newProxyInstance(
