@@ -55,6 +55,8 @@
     <tests.only />
     <tests.without>long,full</tests.without>
     <tests.at-once>5</tests.at-once>
+    <!-- The JUnit extensions that apply to all integration tests. -->
+    <tests.extensions>dev.lockstep.local.internal.log.LinuxOnlyTests</tests.extensions>
     <!-- -Dtests.verbose lists each class, and prints the output of tests that pass, too. -->
     <tests.verbose>false</tests.verbose>
     <!-- A JVM of tests lives for a minute: the optimising compiler would take half of its processor time. -->
@@ -484,7 +486,7 @@
                 junit.jupiter.execution.parallel.config.fixed.parallelism = ${tests.at-once}
                 junit.jupiter.execution.parallel.config.fixed.max-pool-size = ${tests.at-once}
                 junit.jupiter.extensions.autodetection.enabled = true
-                junit.jupiter.extensions.autodetection.include = dev.lockstep.local.internal.log.LinuxOnlyTests
+                junit.jupiter.extensions.autodetection.include = ${tests.extensions}
               </configurationParameters>
             </properties>
             <systemPropertyVariables>
