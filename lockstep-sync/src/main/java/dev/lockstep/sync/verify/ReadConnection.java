@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorCode;
@@ -263,16 +264,17 @@ final class ReadConnection implements AutoCloseable {
                     unanswered.remove();
                 }
             } catch (RuntimeException | Error e) {
-                onClosed(Causes.rootMessage(e)); // at once, since more input can arrive before the link has closed
+                // At once, since more input can arrive before the link has closed.
+                onClosed(Message.verbatim(Causes.rootMessage(e)));
                 throw e;
             }
         }
 
         @Override
-        public synchronized void onClosed(String reason) {
-            closeReason = reason;
+        public synchronized void onClosed(Message reason) {
+            closeReason = reason.toString();
             reply.release();
-            unanswered.forEach(sent -> sent.fail(reason));
+            unanswered.forEach(sent -> sent.fail(reason.toString()));
             unanswered.clear();
         }
     }

@@ -88,7 +88,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             next.setAppliedOffset(maxAppliedOffset);
         }
         if (decision == ResumeDecision.REQUEST_STREAM && started) {
-            source.reconnect("the target is at a different replication offset");
+            source.reconnect(Message.of("sync.link.other-offset"));
         }
         start();
         return new Resumed(decision, next);
@@ -106,7 +106,7 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             spool.abandon(current, "a full copy is needed");
         }
         if (started) {
-            source.reconnect("a full copy is needed");
+            source.reconnect(Message.of("sync.link.full-copy-needed"));
         }
         start();
         return awaitSnapshot();

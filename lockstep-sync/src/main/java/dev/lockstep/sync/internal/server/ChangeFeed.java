@@ -54,7 +54,7 @@ public final class ChangeFeed implements AutoCloseable {
     private final ReplyDecoder decoder = new ReplyDecoder(MAX_KEY_BYTES, true);
     private final ArrayDeque<CompletableFuture<Reply>> unanswered = new ArrayDeque<>();
     private boolean streaming;
-    private @Nullable String closeReason;
+    private @Nullable Message closeReason;
 
     private ChangeFeed(ServerLink link, Listener listener) {
         this.link = link;
@@ -86,7 +86,7 @@ public final class ChangeFeed implements AutoCloseable {
 
     private static ChangeFeed open(ServerAccess access, NodeAddress node, Listener listener, String... commands)
             throws RetryLaterException, InterruptedException {
-        CompletableFuture<String> disconnect = new CompletableFuture<>();
+        CompletableFuture<Message> disconnect = new CompletableFuture<>();
         var opening = access.openLink(node, "lockstep-feed", disconnect::complete);
         boolean started = false;
         try {
@@ -155,7 +155,7 @@ public final class ChangeFeed implements AutoCloseable {
         });
         // An event loop that has been shut down drops the action.
         if (link.isLost()) {
-            reply.completeExceptionally(noAnswer("the connection was closed"));
+            reply.completeExceptionally(noAnswer(Message.of("sync.link.closed")));
         }
         return reply;
     }
@@ -190,10 +190,10 @@ public final class ChangeFeed implements AutoCloseable {
         }
     }
 
-    private void onLinkClosed(String reason) {
+    private void onLinkClosed(Message reason) {
         closeReason = reason;
         if (notifiesDisconnect) {
-            listener.onDisconnected(reason);
+            listener.onDisconnected(reason.toString());
         }
         CompletableFuture<Reply> reply;
         while ((reply = unanswered.poll()) != null) {
@@ -201,7 +201,7 @@ public final class ChangeFeed implements AutoCloseable {
         }
     }
 
-    private OperatorNeededException noAnswer(String reason) {
+    private OperatorNeededException noAnswer(Message reason) {
         return new OperatorNeededException(Message.of("sync.server.no-response", link.node(), reason));
     }
 

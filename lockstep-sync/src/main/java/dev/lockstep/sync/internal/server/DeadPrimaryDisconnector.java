@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.server;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
@@ -26,7 +27,7 @@ final class DeadPrimaryDisconnector implements TopologyListener {
         for (Shard shard : before.shards()) {
             Node primary = shard.primary();
             if (primary != null && isReplaced(primary, after)) {
-                close(primary.address(), "the primary is unreachable, and another node has been promoted");
+                close(primary.address(), Message.of("sync.link.primary-replaced"));
             }
         }
     }
@@ -47,7 +48,7 @@ final class DeadPrimaryDisconnector implements TopologyListener {
                         .noneMatch(node -> node.address().equals(former.address()) && node.reachable());
     }
 
-    void close(NodeAddress node, String reason) {
+    void close(NodeAddress node, Message reason) {
         for (ServerLink link : links) {
             if (link.node().equals(node)) {
                 link.runOnLoop(() -> link.abort(reason));

@@ -175,7 +175,7 @@ public final class ServerAccess implements AutoCloseable {
         shards().stream()
                 .flatMap(Shard::nodes)
                 .filter(node -> !node.reachable())
-                .forEach(node -> disconnector.close(node.address(), "the server is unreachable"));
+                .forEach(node -> disconnector.close(node.address(), Message.of("sync.link.unreachable")));
     }
 
     /** Opens a short-lived connection to a node. */

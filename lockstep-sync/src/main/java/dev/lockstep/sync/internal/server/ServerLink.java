@@ -54,7 +54,7 @@ public final class ServerLink {
         default void onWritable() {}
 
         /** The connection is closed. Called once. */
-        void onClosed(String reason);
+        void onClosed(Message reason);
     }
 
     /**
@@ -87,7 +87,7 @@ public final class ServerLink {
 
     private @Nullable Runnable onReady;
     private @Nullable Consumer<ByteBuf> rawReceiver;
-    private @Nullable String closeReason;
+    private @Nullable Message closeReason;
     private @Nullable RequestWrapper wrapper;
     /** Maps the size of a socket read to the nanoseconds until the next one. */
     private LongUnaryOperator pauseAfterRead = bytes -> 0;
@@ -369,7 +369,7 @@ public final class ServerLink {
                 }
             }
         } catch (RuntimeException e) {
-            abort(e.getMessage() == null ? e.toString() : e.getMessage());
+            abort(Message.from(e));
         }
     }
 
@@ -384,7 +384,7 @@ public final class ServerLink {
             return false;
         }
         if (first == null) {
-            abort("the server sent an unsolicited reply");
+            abort(Message.of("sync.link.unsolicited-reply"));
             return false;
         }
         roundTrips.onReply();
@@ -397,7 +397,7 @@ public final class ServerLink {
     }
 
     /** Closes the connection, and keeps the reason for the listener. */
-    public void abort(String reason) {
+    public void abort(Message reason) {
         if (closeReason == null) {
             closeReason = reason;
         }
@@ -418,8 +418,8 @@ public final class ServerLink {
         listener.onClosed(reason());
     }
 
-    private String reason() {
-        return closeReason == null ? "the connection was closed" : closeReason;
+    private Message reason() {
+        return closeReason == null ? Message.of("sync.link.closed") : closeReason;
     }
 
     private OperatorNeededException noReplyError() {
@@ -445,7 +445,7 @@ public final class ServerLink {
                 if (handshake.isSuccess()) {
                     runOnReady();
                 } else {
-                    abort("TLS failed: " + RetryLaterException.describeCauses(handshake.cause()));
+                    abort(Message.of("sync.link.tls-failed", RetryLaterException.causesMessage(handshake.cause())));
                 }
             }
         }
@@ -473,7 +473,7 @@ public final class ServerLink {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            abort(RetryLaterException.describeCauses(cause));
+            abort(RetryLaterException.causesMessage(cause));
         }
 
         @Override

@@ -250,7 +250,7 @@ public final class ServerLinkOpener {
         }
 
         @Override
-        public void onClosed(String reason) {
+        public void onClosed(Message reason) {
             fail(Message.of("sync.server.setup-failed", node, reason));
             if (succeeded()) {
                 delegate.onClosed(reason);

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.sink;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerLink;
+import dev.lockstep.topology.Message;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.CompositeByteBuf;
 import java.nio.charset.StandardCharsets;
@@ -57,7 +58,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
     }
 
     private final List<RespCommand> permitCheck;
-    private final Consumer<String> closeConnection;
+    private final Consumer<Message> closeConnection;
     private final ArrayDeque<ReplyKind> expectedReplies = new ArrayDeque<>();
 
     // State of the request parser.
@@ -74,7 +75,7 @@ final class FencedWrites implements ServerLink.RequestWrapper {
     private boolean closed;
 
     /** @param closeConnection closes the connection, for a reason */
-    FencedWrites(String permit, Consumer<String> closeConnection) {
+    FencedWrites(String permit, Consumer<Message> closeConnection) {
         this.permitCheck = checkCommands(permit);
         this.closeConnection = closeConnection;
     }
@@ -249,17 +250,15 @@ final class FencedWrites implements ServerLink.RequestWrapper {
         failedCheck = null;
         receiver.accept(result);
         if (failure != null && !(result instanceof Reply.Failure)) {
-            close("the target rejected the check that protects against stale writes from old connections ("
-                    + failure.text() + ")");
+            close(Message.of("sync.link.check-rejected", failure.text()));
         }
     }
 
     private void closeWithoutPermit() {
-        close("this connection is no longer allowed to write, because another process has taken over or the target"
-                + " was emptied");
+        close(Message.of("sync.link.no-permit"));
     }
 
-    private void close(String reason) {
+    private void close(Message reason) {
         closed = true;
         closeConnection.accept(reason);
     }

@@ -242,7 +242,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     @Override
-    public void onClosed(String reason) {
+    public void onClosed(Message reason) {
         fail(new WriteFailure(Message.of("sync.target.connection-lost", address, reason), null, -1));
     }
 

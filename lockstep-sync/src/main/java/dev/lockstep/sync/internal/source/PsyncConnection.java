@@ -519,8 +519,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     }
 
     @Override
-    public void onClosed(String reason) {
-        close(Message.verbatim(reason));
+    public void onClosed(Message reason) {
+        close(reason);
     }
 
     void close(Message reason) {

@@ -113,7 +113,7 @@ public final class PsyncSource implements AutoCloseable {
     }
 
     /** Closes the current connection, and chooses a node again. */
-    public void reconnect(String reason) {
+    public void reconnect(Message reason) {
         loop.execute(() -> {
             PsyncConnection current = connection;
             if (current != null) {

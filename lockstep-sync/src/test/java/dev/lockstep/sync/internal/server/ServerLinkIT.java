@@ -12,6 +12,7 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.source.Received;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Tls;
 import io.lettuce.core.RedisCredentials;
@@ -29,6 +30,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -59,8 +61,8 @@ class ServerLinkIT {
         }
 
         @Override
-        public void onClosed(String why) {
-            lost.add(why);
+        public void onClosed(Message why) {
+            lost.add(why.toString());
         }
     };
 
@@ -134,7 +136,10 @@ class ServerLinkIT {
             link.close();
             assertThatThrownBy(call::join)
                     .hasMessageContaining("no response from")
-                    .hasMessageContaining("closed");
+                    .hasMessageContaining("closed")
+                    .cause()
+                    .satisfies(failure -> assertThat(Message.from(failure).format(Locale.CHINESE))
+                            .endsWith("连接已关闭"));
             server.resume();
             Received.until("the loss", () -> !lost.isEmpty());
             assertThat(lost).hasSize(1);

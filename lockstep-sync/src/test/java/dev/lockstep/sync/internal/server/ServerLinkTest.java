@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.source.Received;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import io.netty.channel.EventLoopGroup;
 import java.io.IOException;
@@ -22,7 +23,7 @@ import org.junit.jupiter.api.Test;
 class ServerLinkTest {
 
     private final EventLoopGroup loops = ServerLinkOpener.loops("link", 1);
-    private final List<String> lost = new CopyOnWriteArrayList<>();
+    private final List<Message> lost = new CopyOnWriteArrayList<>();
 
     @AfterEach
     void end() {

@@ -25,7 +25,7 @@ final class Load implements AutoCloseable {
 
     Load(Deployment deployment, LocalServer server) {
         link = new ServerLinkOpener(deployment)
-                .open(loops, Received.at(server), "load", lost::set)
+                .open(loops, Received.at(server), "load", reason -> lost.set(reason.toString()))
                 .join();
     }
 

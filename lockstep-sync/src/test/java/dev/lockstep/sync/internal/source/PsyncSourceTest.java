@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.InfoText;
 import io.netty.buffer.ByteBuf;
@@ -320,7 +321,7 @@ class PsyncSourceTest {
             node.set(first.address());
             received.awaitTold("arrived", 1);
             node.set(second.address());
-            received.source.reconnect("it is not a replica any more");
+            received.source.reconnect(Message.verbatim("it is not a replica any more"));
             received.awaitTold("continued", 1);
             assertThat(second.heard).contains("PSYNC " + ID + " 103");
             assertThat(received.reported).anyMatch(text -> text.contains("it is not a replica any more"));

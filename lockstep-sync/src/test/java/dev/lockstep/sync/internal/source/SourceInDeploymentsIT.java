@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -107,7 +108,7 @@ class SourceInDeploymentsIT {
                 received.awaitCaughtUp(primary);
                 write(servers, replica, 10);
                 from.set(replica);
-                received.source.reconnect("of the test");
+                received.source.reconnect(Message.verbatim("of the test"));
                 received.awaitTold("arrived", 2);
                 Generation second = received.awaitCaughtUp(replica);
                 assertThat(second).isNotSameAs(first);
