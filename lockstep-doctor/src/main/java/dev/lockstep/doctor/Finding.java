@@ -89,9 +89,11 @@ public record Finding(
         return text.fix.contains("doctor.failover.wait") || text.fix.contains("doctor.failover.wait-if-renamed");
     }
 
-    /** Whether this is an outage whose automatic failover is impossible or overdue. */
+    /** Whether this is an outage whose automatic failover is impossible, overdue, or has no reachable sentinel. */
     public boolean failoverBlocked() {
-        return text.fix.contains("doctor.failover.impossible") || text.fix.contains("doctor.failover.overdue");
+        return text.fix.contains("doctor.failover.impossible")
+                || text.fix.contains("doctor.failover.overdue")
+                || text.fix.contains("doctor.failover.sentinel.none-reachable");
     }
 
     /** The first line of the fix. */

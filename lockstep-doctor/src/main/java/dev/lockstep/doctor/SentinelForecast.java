@@ -25,6 +25,9 @@ final class SentinelForecast {
     private static final FailoverForecast UNDETECTED =
             new FailoverForecast(FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.sentinel.undetected"));
 
+    private static final FailoverForecast NO_SENTINEL =
+            new FailoverForecast(FailoverForecast.Kind.BLOCKED, Message.of("doctor.failover.sentinel.none-reachable"));
+
     private SentinelForecast() {}
 
     /** Whether the shard has its new primary, while the leader of the failover still reconfigures the replicas. */
@@ -51,7 +54,10 @@ final class SentinelForecast {
                 .filter(sentinel -> sentinel.masterFields().values().containsKey(Sentinel.DOWN_AFTER))
                 .toList();
         if (sentinels.isEmpty()) {
-            return Optional.empty();
+            boolean allSilent = facts.sentinels().stream()
+                    .allMatch(sentinel ->
+                            sentinel.view().wasProbed() && !sentinel.view().reachable());
+            return allSilent && shard.primary() != null ? Optional.of(NO_SENTINEL) : Optional.empty();
         }
         boolean inProgress = sentinels.stream().anyMatch(sentinel -> hasFlag(sentinel, "failover_in_progress"));
         // The sentinels do not adopt a replica that was promoted by hand.

@@ -16,10 +16,12 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.function.UnaryOperator;
+import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What receivers hear of a real failover. */
@@ -83,8 +85,9 @@ class AlarmIT {
         }
     }
 
-    @Test
-    void anOutageFiresAgainWhenItsFailoverBecomesImpossible(@TempDir Path folder) {
+    @ParameterizedTest
+    @CsvSource({"false, Automatic failover is not possible", "true, No sentinel is reachable"})
+    void anOutageFiresAgainWhenItsFailoverBecomesImpossible(boolean sentinelsDie, String advice, @TempDir Path folder) {
         try (LocalDeployment servers =
                         LocalRedis.sentinel().downAfter(Duration.ofMinutes(5)).start();
                 StandIn slack = new StandIn("200 ok");
@@ -94,15 +97,18 @@ class AlarmIT {
                                 .alarmOn(Severity.ERROR)
                                 .alarm("slack=" + slack.url("/"), Map.of()))) {
             watch.untilWhole(2);
-            List<LocalServer> replicas = servers.replicas();
+            List<LocalServer> victims = sentinelsDie ? servers.sentinels() : servers.replicas();
             servers.primary().kill();
             watch.until(state -> !slack.calls.isEmpty());
-            replicas.forEach(LocalServer::kill);
-            watch.until(state -> slack.calls.size() > 1);
+            victims.forEach(LocalServer::kill);
+            watch.until(state -> String.join("\n", slack.all("/text")).contains(advice));
 
             assertThat(slack.all("/text").get(0)).contains("Wait. ");
-            assertThat(slack.all("/text").get(1))
-                    .containsPattern("\\[error] shop: no-primary at .*Automatic failover is not possible");
+            assertThat(slack.all("/text"))
+                    .filteredOn(text -> text.contains("no-primary"))
+                    .hasSize(2)
+                    .last(InstanceOfAssertFactories.STRING)
+                    .containsPattern("\\[error] shop: no-primary at .*" + advice);
         }
     }
 
