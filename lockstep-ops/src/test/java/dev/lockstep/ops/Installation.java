@@ -44,6 +44,7 @@ final class Installation {
             "sleep",
             "setsid",
             "stty",
+            "script",
             "grep");
 
     private static final String DPKG = "dpkg --root=\"$PWD/root\" --log=dpkg.log --force-script-chrootless"

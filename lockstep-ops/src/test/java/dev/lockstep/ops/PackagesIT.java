@@ -116,6 +116,23 @@ class PackagesIT {
     }
 
     @Test
+    void theJarUsesColorsOnlyAtATerminal() throws Exception {
+        Installation installed = new Installation(Kind.TAR, folder);
+        installed.needs("script");
+        try (LocalDeployment redis = LocalRedis.standalone().start()) {
+            String status = "\"$JAVA_HOME/bin/java\" -jar root/usr/lib/lockstep/lockstep-ops.jar status " + redis.uri();
+            String escape = "\033[";
+
+            assertThat(installed.succeeds("script -qec '" + status + "' /dev/null < /dev/null"))
+                    .contains(escape)
+                    .doesNotContain("WARNING");
+            assertThat(installed.succeeds("script -qec '" + status + " | cat' /dev/null < /dev/null"))
+                    .contains("primary")
+                    .doesNotContain(escape);
+        }
+    }
+
+    @Test
     void dpkgRemovesAllOfIt() throws Exception {
         Installation installed = new Installation(Kind.DEB, folder);
         installed.purge();

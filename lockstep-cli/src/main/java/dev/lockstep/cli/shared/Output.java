@@ -29,10 +29,12 @@ public final class Output {
         this.service = service;
     }
 
-    /** Whether stdout (1) or stderr (2) is a terminal. Only the launcher can find out, so the answer is false without it. */
+    /** Whether stdout (1) or stderr (2) is a terminal. The launcher passes that, since asking the C library slows the start. */
     public static boolean isTerminal(int descriptor) {
-        return Arrays.asList(System.getProperty("lockstep.terminals", "").split(",", -1))
-                .contains(String.valueOf(descriptor));
+        String terminals = System.getProperty("lockstep.terminals");
+        return terminals == null
+                ? Isatty.test(descriptor)
+                : Arrays.asList(terminals.split(",", -1)).contains(String.valueOf(descriptor));
     }
 
     /** The width of the terminal, which the launcher passes; 0 if unknown. */
