@@ -2,6 +2,7 @@ package dev.lockstep.readthrough.internal.jdbc;
 
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.DatabaseException.Reason;
+import dev.lockstep.readthrough.internal.support.Warnings;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
@@ -35,6 +36,7 @@ public final class DedicatedConnection implements AutoCloseable {
     private final DataSource dataSource;
     private final Duration lockTimeout;
     private final ReentrantLock useLock = new ReentrantLock();
+    private final Warnings warnings = new Warnings();
     private volatile @Nullable Connection connection;
     private boolean originalAutocommit;
     /** The network timeout to restore; -1 if there is none to restore. */
@@ -103,10 +105,22 @@ public final class DedicatedConnection implements AutoCloseable {
             }
             throw e;
         } catch (SQLException | RuntimeException e) {
+            warnIfCausedByPooler(e);
             release();
             throw e;
         } finally {
             unlock();
+        }
+    }
+
+    private void warnIfCausedByPooler(Exception failure) {
+        if (failure instanceof SQLException error && SqlErrors.isPreparedStatementMismatch(error)) {
+            warnings.warnOnce(
+                    "The database seems to be behind a pooler that does not support prepared statements. The"
+                            + " application's own queries then fail too, once several connections are in use. Add"
+                            + " prepareThreshold=0 to the JDBC URL, or set max_prepared_statements in PgBouncer 1.21"
+                            + " or newer. Cause: {}",
+                    SqlErrors.oneLineMessage(error));
         }
     }
 

@@ -50,6 +50,11 @@ public final class SqlErrors {
         return readOnly ? new DatabaseException(Reason.REPLICA, readOnlyMessage(oneLineMessage(error)), error) : error;
     }
 
+    /** Whether PostgreSQL lacks a statement that the driver has prepared, or already has one of that name. */
+    static boolean isPreparedStatementMismatch(SQLException error) {
+        return "26000".equals(error.getSQLState()) || "42P05".equals(error.getSQLState());
+    }
+
     /** A table lacks rows that the migration inserts. */
     static DatabaseException rowsMissing(Dialect dialect, String seenAndExpected) {
         return new DatabaseException(
