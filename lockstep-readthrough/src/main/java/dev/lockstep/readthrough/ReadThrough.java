@@ -261,6 +261,14 @@ public final class ReadThrough<K, V> {
     }
 
     /**
+     * As {@link #lookUp}, but waits until a running load of the key has ended, for up to {@link CacheSpec#longestLoad}. If that load stores
+     * nothing, {@link CacheSpec#waitForOthers} applies to the next one, so that failing loads do not run one by one.
+     */
+    public Lookup<V> lookUpAwaitingLoad(K key) {
+        return lookUp(key, WaitMode.WHOLE_LOAD);
+    }
+
+    /**
      * As {@link #lookUp}, for cases where a running load of the same key may itself be waiting for this caller, for example through a call
      * to another service. Such a wait always times out, so the cache learns a shorter limit. After a timeout, it measures how long the
      * caller takes to fill or close the result, and limits later waits to twice that time. It waits for one load only: if that

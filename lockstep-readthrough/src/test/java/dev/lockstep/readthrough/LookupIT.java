@@ -89,6 +89,31 @@ class LookupIT {
     }
 
     @Test
+    void callersThatHaveAwaitedAFailedLoadDoNotLoadOneByOne() throws Exception {
+        with(TestDatabase.h2(), (database, shop) -> {
+            ReadThrough<Integer, Integer> prices =
+                    shop.cache("awaited", CacheSpec.json(Integer.class).waitForOthers(Duration.ofMillis(1)));
+            List<CompletableFuture<Lookup<Integer>>> waiters;
+            try (Lookup<Integer> failing = prices.lookUp(1)) {
+                assertThat(failing.mayFill()).isTrue();
+                waiters = Stream.generate(() -> CompletableFuture.supplyAsync(
+                                () -> prices.lookUpAwaitingLoad(1), task -> new Thread(task).start()))
+                        .limit(3)
+                        .toList();
+                await().until(() -> prices.stats().waits() == 3);
+                await().during(Duration.ofMillis(200))
+                        .until(() -> waiters.stream().noneMatch(CompletableFuture::isDone));
+            }
+
+            await().until(() -> waiters.stream().allMatch(CompletableFuture::isDone));
+            List<Lookup<Integer>> lookups =
+                    waiters.stream().map(CompletableFuture::join).toList();
+            assertThat(lookups).filteredOn(Lookup::mayFill).hasSize(1);
+            lookups.forEach(Lookup::close);
+        });
+    }
+
+    @Test
     void aNestedLoadOfTheSameKeyWaitsInFullOnlyOnce() throws Exception {
         with(TestDatabase.h2(), (database, shop) -> {
             ReadThrough<Integer, Integer> prices =

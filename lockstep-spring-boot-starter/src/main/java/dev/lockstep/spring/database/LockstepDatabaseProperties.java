@@ -89,8 +89,8 @@ public record LockstepDatabaseProperties(
      * @param strict Whether a value is cached only if Lockstep observed the queries that loaded it, in the DataSource's default schema.
      * @param staleIfError How long a never-older cache returns cached values while its database cannot be reached.
      *     From 2s to a year. Disabled if not set.
-     * @param waitForOthers How long a miss waits for another caller's load of the same key before it loads too. Raise it for a method
-     *     with sync = true that takes longer. Default: 2s.
+     * @param waitForOthers How long a miss waits for another caller's load of the same key before it loads too. Default: 2s, and
+     *     a minute for a blocking method with sync = true.
      */
     public record Named(
             @Nullable Level database,

@@ -1,10 +1,13 @@
 package dev.lockstep.spring.database;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.spring.internal.database.DatabaseCaches;
+import java.time.Duration;
+import java.util.concurrent.FutureTask;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -40,6 +43,26 @@ class CacheSettingsIT {
                     .isEqualTo(20);
 
             assertThat(log).contains("waited 73 ms for another caller");
+        }
+    }
+
+    @Test
+    void aSynchronizedLoadRunsOnceEvenIfItIsSlow() {
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                ConfigurableApplicationContext shop = Shop.start(
+                        redis, Shop.databaseInMemory(), Shop.class, "lockstep.cache.prices.database=soon-equal")) {
+            Cache cache = Shop.cache(shop, "prices");
+            Shop.fill(cache, 1, () -> shop.getBean(Shop.Prices.class).of(1));
+            FutureTask<Integer> second = new FutureTask<>(() -> cache.get(2, () -> -1));
+
+            Integer first = cache.get(2, () -> {
+                new Thread(second).start();
+                await().during(Duration.ofSeconds(3)).until(() -> !second.isDone()); // past the default of 2 s
+                return 20;
+            });
+
+            assertThat(first).isEqualTo(20);
+            assertThat(second).succeedsWithin(Duration.ofMinutes(1)).isEqualTo(20);
         }
     }
 

@@ -61,8 +61,13 @@ final class ReadCostMonitor {
         return true;
     }
 
-    long adaptiveWaitNanos() {
-        return Math.min(adaptiveWaitNanos, spec.maxWaitNanos());
+    long waitNanos(WaitMode mode) {
+        return switch (mode) {
+            case NONE -> 0;
+            case ADAPTIVE -> Math.min(adaptiveWaitNanos, spec.maxWaitNanos());
+            case FULL -> spec.maxWaitNanos();
+            case WHOLE_LOAD -> Math.max(spec.maxWaitNanos(), TimeUnit.MILLISECONDS.toNanos(spec.maxLoadMillis()));
+        };
     }
 
     /**

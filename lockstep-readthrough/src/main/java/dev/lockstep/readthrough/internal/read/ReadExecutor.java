@@ -123,7 +123,7 @@ public final class ReadExecutor<K, V> {
         /** How often the database's primary had changed when the load began. */
         long primaryChangeCount;
 
-        boolean waitsAdaptively;
+        WaitMode waitMode = WaitMode.FULL;
         boolean waitTimedOut;
 
         @Nullable
@@ -346,6 +346,11 @@ public final class ReadExecutor<K, V> {
             activeClaims.end(valueKey.key(), state.claim());
         }
 
+        boolean mayWait() {
+            long elapsedNanos = timeAndRandom.nanoClock().getAsLong() - startNanos;
+            return waitMode.waitsFor(!sawLaterClaim, elapsedNanos > spec.maxWaitNanos());
+        }
+
         /**
          * Waits for the reader that holds the claim, and then restarts this read. After the deadline, switches to an uncached load.
          *
@@ -354,8 +359,7 @@ public final class ReadExecutor<K, V> {
         void awaitOtherLoad(boolean usesLoader) {
             long nowNanos = timeAndRandom.nanoClock().getAsLong();
             if (claimWait == null) {
-                claimWait = new ClaimWait(
-                        nowNanos + (waitsAdaptively ? costMonitor.adaptiveWaitNanos() : spec.maxWaitNanos()));
+                claimWait = new ClaimWait(nowNanos + costMonitor.waitNanos(waitMode));
                 missed = true;
                 waits.increment();
             }
@@ -366,7 +370,8 @@ public final class ReadExecutor<K, V> {
                 state = initialState();
             } else {
                 costMonitor.onWaitTimeout();
-                waitTimedOut = waitsAdaptively && !Thread.currentThread().isInterrupted();
+                waitTimedOut =
+                        waitMode == WaitMode.ADAPTIVE && !Thread.currentThread().isInterrupted();
                 state = state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE);
             }
         }
@@ -435,7 +440,7 @@ public final class ReadExecutor<K, V> {
     /** Looks up a key for a caller that loads missing values itself. After a miss, the caller fills or closes the returned claim. */
     public LookupResult<V> lookUp(Keyspace keyspace, K key, WaitMode waitMode) {
         Read read = new Read(keyspace, key);
-        read.waitsAdaptively = waitMode == WaitMode.ADAPTIVE;
+        read.waitMode = waitMode;
         while (true) {
             read.send();
             read.receive();
@@ -443,7 +448,7 @@ public final class ReadExecutor<K, V> {
                 return LookupResult.found(read.value);
             }
             checkLocks(List.of(read));
-            if (read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD && !waitMode.waitsFor(!read.sawLaterClaim)) {
+            if (read.state.nextStep() == ReadState.Step.AWAIT_OTHER_LOAD && !read.mayWait()) {
                 read.state = read.state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE);
             }
             if (read.isHeld() || read.state.nextStep() == ReadState.Step.LOAD_UNCACHED) {

@@ -51,6 +51,14 @@ import org.springframework.util.function.SingletonSupplier;
  */
 public final class DatabaseCache implements Cache {
 
+    /** Whether {@code sync = true} applies, and to which kind of method. */
+    private enum Sync {
+        NONE,
+        BLOCKING,
+        /** The caller may be an event loop, which must not wait long. */
+        ASYNC
+    }
+
     private static final Logger log = LoggerFactory.getLogger(DatabaseCache.class);
 
     /** The settings and state shared by all caches that one configured name or pattern covers. */
@@ -89,7 +97,7 @@ public final class DatabaseCache implements Cache {
 
     @Override
     public @Nullable ValueWrapper get(Object key) {
-        return find(keyResolver.get().resolve(key), CachedCall.current(), false);
+        return find(keyResolver.get().resolve(key), CachedCall.current(), Sync.NONE);
     }
 
     /** Whether the current transaction has evicted this key. It must then bypass the cache to see its own writes. */
@@ -111,9 +119,8 @@ public final class DatabaseCache implements Cache {
      * Looks a key up. On a miss, returns null and, if the caller will load the value, registers a {@link PendingLoad}.
      *
      * @param call the annotated method call that runs on a miss; null if the application calls the cache directly
-     * @param synchronizedLoad whether {@code sync = true} applies
      */
-    private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, boolean synchronizedLoad) {
+    private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, Sync sync) {
         CacheOpener.OpenCache opened = opener.getOrNull();
         if (opened == null) {
             return null;
@@ -176,7 +183,7 @@ public final class DatabaseCache implements Cache {
                 call != null && call.requiresNewTransaction() && opened.source().boundConnection() != null;
         boolean readsLatest = requiresNew || opened.source().readsLatestCommitted();
         Lookup<Object> lookup = readsLatest
-                ? lookUp(readThrough, opened.source(), structuredKey, synchronizedLoad)
+                ? lookUp(readThrough, opened.source(), structuredKey, sync)
                 : readThrough.peek(structuredKey);
         // A transaction that has run no statement has no old snapshot yet, so the key can be claimed after all.
         if (!readsLatest && !lookup.isFound() && opened.source().isInIdleTransaction()) {
@@ -212,13 +219,15 @@ public final class DatabaseCache implements Cache {
         return null;
     }
 
-    private Lookup<Object> lookUp(
-            ReadThrough<Object, Object> readThrough, ValueSource source, Object key, boolean synchronizedLoad) {
+    private Lookup<Object> lookUp(ReadThrough<Object, Object> readThrough, ValueSource source, Object key, Sync sync) {
         // Do not wait for a load that may need this thread's connection, or whose manual put may never come.
-        if (source.holdsConnection() || (group.fillsOnPut() && !synchronizedLoad)) {
+        if (source.holdsConnection() || (group.fillsOnPut() && sync == Sync.NONE)) {
             return readThrough.lookUpWithoutWaiting(key);
         }
-        return synchronizedLoad ? readThrough.lookUp(key) : readThrough.lookUpWithAdaptiveWait(key);
+        if (sync == Sync.BLOCKING && group.settings.waitForOthers() == null) {
+            return readThrough.lookUpAwaitingLoad(key);
+        }
+        return sync == Sync.NONE ? readThrough.lookUpWithAdaptiveWait(key) : readThrough.lookUp(key);
     }
 
     private static @Nullable ValueWrapper toValueWrapper(Lookup<Object> lookup) {
@@ -247,7 +256,7 @@ public final class DatabaseCache implements Cache {
         }
         CachedCall call = CachedCall.beginLoading(key, loader);
         try {
-            ValueWrapper found = find(resolved, call, true);
+            ValueWrapper found = find(resolved, call, Sync.BLOCKING);
             if (found != null) {
                 return unwrapped(found);
             }
@@ -279,7 +288,7 @@ public final class DatabaseCache implements Cache {
         }
         CachedCall call = CachedCall.beginLoading(key, loader);
         try {
-            ValueWrapper found = find(resolved, call, true);
+            ValueWrapper found = find(resolved, call, Sync.ASYNC);
             if (found != null) {
                 return CompletableFuture.completedFuture(unwrapped(found));
             }
