@@ -52,7 +52,7 @@ record HelpGroup(String heading, List<String> names) {
                         group("Sync and backup monitoring", "--copy --backup"),
                         group("Alarms", "--alarm --alarm-command --alarm-url --alarm-on --test-alarm --accept"),
                         group("Thresholds", "--copy-lag --replica-lag --backup-age"));
-            case "switchover" -> List.of(group("Options", "--to --accept-differences --json"));
+            case "switchover" -> List.of(group("Options", "--to --accept-differences --wait-for-sentinels --json"));
             case "proxy" ->
                 List.of(
                         group(COMMON, "--port --bind --ipv4-only --allow-no-password --config"),

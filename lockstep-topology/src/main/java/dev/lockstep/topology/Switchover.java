@@ -3,6 +3,7 @@ package dev.lockstep.topology;
 import dev.lockstep.topology.internal.switchover.SwitchoverContext;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -31,6 +32,18 @@ public record Switchover(
 
     /** Begins each line of progress that warns of what applications may notice at the new primary. */
     public static final String WARNING = "Warning: ";
+
+    /** Changes how a switchover proceeds. */
+    public enum Option {
+        /** Go on, with a warning, if applications could not log in or write at the new primary. */
+        ACCEPT_DIFFERENCES,
+        /**
+         * Keep writes paused until the sentinels name the new primary, about a second longer, and then disconnect all clients. Clients that
+         * rely on the sentinels then get no {@code READONLY} or {@code UNBLOCKED} error. Lockstep's client does not need that, and fails
+         * the interrupted writes that it cannot safely repeat. No effect on a Redis Cluster.
+         */
+        WAIT_FOR_SENTINELS
+    }
 
     public Switchover {
         remarks = List.copyOf(remarks);
@@ -82,12 +95,23 @@ public record Switchover(
             boolean acceptDifferences,
             Consumer<String> progress,
             Consumer<String> warnings) {
+        Set<Option> options = acceptDifferences ? Set.of(Option.ACCEPT_DIFFERENCES) : Set.of();
+        return run(watcher, target, options, progress, warnings);
+    }
+
+    /** As {@link #run(TopologyWatcher, NodeAddress, boolean, Consumer, Consumer)}, with any options. */
+    public static Switchover run(
+            TopologyWatcher watcher,
+            @Nullable NodeAddress target,
+            Set<Option> options,
+            Consumer<String> progress,
+            Consumer<String> warnings) {
         return SwitchoverContext.run(
                 watcher,
                 watcher.adminConnections(SwitchoverContext.CLIENT_NAME),
                 watcher.nanoClock(),
                 target,
-                acceptDifferences,
+                Set.copyOf(options),
                 progress,
                 warnings);
     }

@@ -12,6 +12,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
+import io.lettuce.core.KeyValue;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.resource.ClientResources;
@@ -20,11 +21,17 @@ import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -105,13 +112,45 @@ class SentinelSwitchoverIT {
         };
     }
 
+    private RedisClient plainLettuce(LocalServer sentinel) {
+        return RedisClient.create(RedisURI.Builder.sentinel(sentinel.host(), sentinel.port(), "mymaster")
+                .withPassword("data-secret".toCharArray())
+                .build());
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {0, 2})
+    void plain_lettuce_gets_no_error_if_the_switchover_waits_for_the_sentinels(int sentinel) throws Exception {
+        ClientResources resources = Watched.resources();
+        try (RedisClient lettuce = plainLettuce(servers.sentinels().get(sentinel));
+                var worker = lettuce.connect();
+                var writer = lettuce.connect();
+                TopologyWatcher watcher = TopologyWatcher.open(Deployment.parse(servers.uri()), resources)) {
+            Future<KeyValue<String, String>> job = worker.async().blpop(0, "jobs");
+            until(
+                    "a blocked worker",
+                    () -> String.valueOf(primary.command("INFO", "clients")).contains("blocked_clients:1"));
+            AtomicReference<Future<Long>> pausedWrite = new AtomicReference<>();
+
+            Switchover result = Switchover.run(
+                    watcher,
+                    null,
+                    Set.of(Switchover.Option.WAIT_FOR_SENTINELS),
+                    when(ORDERING, () -> pausedWrite.set(writer.async().rpush("jobs", "first"))),
+                    LOG::warn);
+
+            assertThat(result.remarks()).isEmpty();
+            assertThat(pausedWrite.get().get(1, TimeUnit.MINUTES)).isEqualTo(1);
+            assertThat(job.get(1, TimeUnit.MINUTES).getValue()).isEqualTo("first");
+            assertThat(writer.sync().llen("jobs")).isZero();
+        } finally {
+            Watched.shutdown(resources);
+        }
+    }
+
     @Test
     void plain_lettuce_moves_to_the_new_primary() {
-        LocalServer sentinel = servers.sentinels().get(0);
-        RedisURI uri = RedisURI.Builder.sentinel(sentinel.host(), sentinel.port(), "mymaster")
-                .withPassword("data-secret".toCharArray())
-                .build();
-        try (RedisClient lettuce = RedisClient.create(uri);
+        try (RedisClient lettuce = plainLettuce(servers.sentinels().get(0));
                 var connection = lettuce.connect()) {
             connection.sync().set("order", "before");
 

@@ -12,6 +12,8 @@ import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.Switchover;
 import dev.lockstep.topology.SwitchoverException;
 import dev.lockstep.topology.TopologyWatcher;
+import java.util.EnumSet;
+import java.util.Set;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -63,8 +65,17 @@ public final class SwitchoverCommand implements Callable<Integer> {
             order = 2)
     private boolean acceptDifferences;
 
+    @Option(
+            names = "--wait-for-sentinels",
+            description =
+                    "For applications without Lockstep's client: pause writes about 1 s longer, until the sentinels"
+                            + " name the new primary, and then disconnect all clients. They get no READONLY or UNBLOCKED"
+                            + " error.",
+            order = 3)
+    private boolean waitForSentinels;
+
     @Mixin
-    private final CommonOptions common = CommonOptions.withJson(3, "Print one JSON object.");
+    private final CommonOptions common = CommonOptions.withJson(4, "Print one JSON object.");
 
     @Override
     public Integer call() throws Exception {
@@ -76,7 +87,8 @@ public final class SwitchoverCommand implements Callable<Integer> {
         try (Observation observation = new Observation(deployment)) {
             observation.awaitPrimary();
             rejectUnsupportedEndpoint(observation.watcher());
-            Switchover result = Switchover.run(observation.watcher(), to, acceptDifferences, output::progress);
+            Switchover result =
+                    Switchover.run(observation.watcher(), to, options(), output::progress, output::progress);
             SwitchoverFacts facts = SwitchoverFacts.of(deployment, result);
             output.result(facts, facts::print);
             return ExitCode.OK;
@@ -86,6 +98,17 @@ public final class SwitchoverCommand implements Callable<Integer> {
             }
             throw e;
         }
+    }
+
+    private Set<Switchover.Option> options() {
+        Set<Switchover.Option> options = EnumSet.noneOf(Switchover.Option.class);
+        if (acceptDifferences) {
+            options.add(Switchover.Option.ACCEPT_DIFFERENCES);
+        }
+        if (waitForSentinels) {
+            options.add(Switchover.Option.WAIT_FOR_SENTINELS);
+        }
+        return options;
     }
 
     /**

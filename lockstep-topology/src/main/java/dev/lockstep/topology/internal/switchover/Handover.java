@@ -31,7 +31,8 @@ final class Handover {
      * 1. Pause writes at the old primary, then read its offset: no acknowledged write has a higher one.
      * 2. Wait until every candidate replica has reached that offset.
      * 3. Send SENTINEL FAILOVER, and wait until a replica reports that it is a primary.
-     * 4. Make the old primary its replica, and only then unpause: waiting writers get READONLY, and nothing is executed.
+     * 4. Make the old primary its replica, and only then unpause: waiting writers get READONLY, and nothing is executed. On request, first
+     * wait for the sentinels and disconnect the clients, so that they reconnect to the new primary instead.
      *
      * A primary pings its replicas every 10 s, which advances its offset even while writes are paused. A ping between 3 and 4 would make
      * the two replication streams diverge: the old primary would need a full sync, and clients would report their last writes as lost. So
@@ -56,6 +57,9 @@ final class Handover {
     private static final Duration PROMOTION_TIMEOUT = Duration.ofSeconds(5);
     private static final Duration SENTINEL_REPLY_TIMEOUT = Duration.ofSeconds(1);
     private static final Duration LATE_PROMOTION_WAIT = Duration.ofMillis(300);
+    /** The leader sees the promotion within a second, and tells the others at once or within two more. */
+    private static final Duration ANNOUNCEMENT_TIMEOUT = Duration.ofSeconds(4);
+
     private static final Duration DEMOTION_TIMEOUT = Duration.ofSeconds(3);
 
     private static final String PING_PERIOD_SETTING = "repl-ping-replica-period";
@@ -235,17 +239,14 @@ final class Handover {
     private void checkNoSentinelSwitched(String reason) {
         Map<AdminConnection, CompletableFuture<NodeAddress>> primaryBySentinel = new LinkedHashMap<>();
         for (NodeAddress address : context.sentinels()) {
-            AdminConnection connection = context.sentinel(address);
-            primaryBySentinel.put(
-                    connection,
-                    SentinelState.fetchPrimaryAddress(connection, group.name()).thenApply(context::toReachableAddress));
+            primaryBySentinel.put(context.sentinel(address), fetchNamedPrimary(address));
         }
         context.await(
                 context.watcher().deployment().connectTimeout(),
                 () -> primaryBySentinel.values().stream().allMatch(CompletableFuture::isDone));
         primaryBySentinel.forEach((connection, reply) -> {
-            NodeAddress primary = reply.isDone() && !reply.isCompletedExceptionally() ? reply.join() : group.primary();
-            if (!primary.equals(group.primary())) {
+            NodeAddress primary = replyOrNull(reply);
+            if (primary != null && !primary.equals(group.primary())) {
                 throw abortKeepingWritesPaused(
                         reason + ", but " + connection + " reports " + primary + " as the primary");
             }
@@ -281,7 +282,7 @@ final class Handover {
 
     private void demoteOldPrimary(NodeAddress newPrimary) {
         NodeAddress announced = group.announcedAddress(newPrimary);
-        disconnectBlockedClients();
+        disconnectClients(newPrimary);
         RedisException failure = context.retry(DEMOTION_TIMEOUT, () -> makeReplicaOf(oldPrimary, announced));
         if (failure != null) {
             throw abortKeepingWritesPaused(
@@ -302,13 +303,42 @@ final class Handover {
         }
     }
 
-    private void disconnectBlockedClients() {
+    private void disconnectClients(NodeAddress newPrimary) {
         try {
-            ClientDisconnector.disconnectBlocked(oldPrimary);
+            if (context.waitsForSentinels()) {
+                awaitSentinels(newPrimary);
+                ClientDisconnector.disconnectRemaining(oldPrimary);
+            } else {
+                ClientDisconnector.disconnectBlocked(oldPrimary);
+            }
         } catch (RedisException e) {
             remarks.add("Cannot disconnect the clients in blocking commands such as BRPOP: " + e.getMessage()
                     + ". They get an UNBLOCKED error instead; check that your queue workers are still running");
         }
+    }
+
+    /** Asks without blocking, so that a frozen sentinel cannot use up the write pause. */
+    private void awaitSentinels(NodeAddress newPrimary) {
+        Map<NodeAddress, CompletableFuture<NodeAddress>> pending = new LinkedHashMap<>();
+        group.sentinels().forEach(each -> pending.put(each.address(), fetchNamedPrimary(each.address())));
+        boolean announced = context.await(ANNOUNCEMENT_TIMEOUT, () -> {
+            pending.values().removeIf(reply -> newPrimary.equals(replyOrNull(reply)));
+            pending.replaceAll((address, reply) -> reply.isDone() ? fetchNamedPrimary(address) : reply);
+            return pending.isEmpty();
+        });
+        if (!announced) {
+            remarks.add("The sentinels " + pending.keySet() + " did not name the new primary within "
+                    + ANNOUNCEMENT_TIMEOUT.toSeconds() + " s, so clients that ask them may have got READONLY");
+        }
+    }
+
+    private CompletableFuture<NodeAddress> fetchNamedPrimary(NodeAddress sentinelAddress) {
+        return SentinelState.fetchPrimaryAddress(context.sentinel(sentinelAddress), group.name())
+                .thenApply(context::toReachableAddress);
+    }
+
+    private static @Nullable NodeAddress replyOrNull(CompletableFuture<NodeAddress> reply) {
+        return reply.isDone() && !reply.isCompletedExceptionally() ? reply.join() : null;
     }
 
     private Switchover finish(NodeAddress to, ReplicationInfo info, Position finalPosition, Duration writeGap) {

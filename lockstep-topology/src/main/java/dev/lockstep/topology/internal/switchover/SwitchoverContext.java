@@ -11,6 +11,7 @@ import dev.lockstep.topology.internal.decide.ReplicationAddresses;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
@@ -34,7 +35,7 @@ public final class SwitchoverContext implements AutoCloseable {
     private static final long POLL_INTERVAL_NANOS = Duration.ofMillis(3).toNanos();
 
     private final TopologyWatcher watcher;
-    private final boolean acceptsDifferences;
+    private final Set<Switchover.Option> options;
     private final Consumer<String> progress;
     private final Consumer<String> warnings;
     private final AdminConnections connections;
@@ -46,11 +47,11 @@ public final class SwitchoverContext implements AutoCloseable {
             TopologyWatcher watcher,
             AdminConnections connections,
             LongSupplier clock,
-            boolean acceptsDifferences,
+            Set<Switchover.Option> options,
             Consumer<String> progress,
             Consumer<String> warnings) {
         this.watcher = watcher;
-        this.acceptsDifferences = acceptsDifferences;
+        this.options = options;
         this.progress = progress;
         this.warnings = warnings;
         this.connections = connections;
@@ -67,11 +68,10 @@ public final class SwitchoverContext implements AutoCloseable {
             AdminConnections connections,
             LongSupplier clock,
             @Nullable NodeAddress target,
-            boolean acceptsDifferences,
+            Set<Switchover.Option> options,
             Consumer<String> progress,
             Consumer<String> warnings) {
-        SwitchoverContext context =
-                new SwitchoverContext(watcher, connections, clock, acceptsDifferences, progress, warnings);
+        SwitchoverContext context = new SwitchoverContext(watcher, connections, clock, options, progress, warnings);
         CompletableFuture<Switchover> result = new CompletableFuture<>();
         Thread thread = new Thread(() -> context.complete(result, target), "lockstep-switchover");
         thread.start();
@@ -125,7 +125,11 @@ public final class SwitchoverContext implements AutoCloseable {
 
     /** Whether to continue although the new primary's users or settings could break applications, or a slot migration would be aborted. */
     boolean acceptsDifferences() {
-        return acceptsDifferences;
+        return options.contains(Switchover.Option.ACCEPT_DIFFERENCES);
+    }
+
+    boolean waitsForSentinels() {
+        return options.contains(Switchover.Option.WAIT_FOR_SENTINELS);
     }
 
     /** Monotonic nanoseconds. */
