@@ -28,6 +28,9 @@ final class HostAddresses {
 
     private final Map<InetSocketAddress, Long> failedAtNanos = new HashMap<>();
 
+    /** By port, the address that replaces the first one as the first choice. */
+    private final Map<Integer, InetAddress> preferredByPort = new HashMap<>();
+
     private int caseMask;
     private long invalidatedAtNanos;
     private long lookupStartedAtNanos;
@@ -98,6 +101,7 @@ final class HostAddresses {
         }
         addresses = List.copyOf(answer);
         failedAtNanos.keySet().removeIf(failed -> !addresses.contains(failed.getAddress()));
+        preferredByPort.values().retainAll(addresses);
         degraded = false;
         lookupRequired = false;
         lookupError = null;
@@ -130,10 +134,28 @@ final class HostAddresses {
     synchronized @Nullable InetSocketAddress select(int port, long nowNanos) {
         failedAtNanos.values().removeIf(failedAt -> nowNanos - failedAt >= AVOID_NANOS);
         return addresses.stream()
+                .sorted(Comparator.comparing(address -> !address.equals(preferredByPort.get(port))))
                 .map(address -> new InetSocketAddress(address, port))
                 .min(Comparator.comparingLong(
                         address -> failedAtNanos.getOrDefault(address, nowNanos - AVOID_NANOS) - nowNanos))
                 .orElse(null);
+    }
+
+    /**
+     * Makes the next address that has not failed lately the first choice. The order is independent of DNS, which may shuffle its answers.
+     * It stays within the address family, since the other one probably leads to the same servers, or is not routed.
+     */
+    synchronized void preferNext(InetSocketAddress current) {
+        int port = current.getPort();
+        List<InetAddress> candidates = addresses.stream()
+                .filter(address -> address.getClass().isInstance(current.getAddress()))
+                .filter(address -> !failedAtNanos.containsKey(new InetSocketAddress(address, port)))
+                .sorted(Comparator.comparing(InetAddress::getHostAddress))
+                .toList();
+        int index = candidates.indexOf(current.getAddress());
+        if (index >= 0 && candidates.size() > 1) {
+            preferredByPort.put(port, candidates.get((index + 1) % candidates.size()));
+        }
     }
 
     synchronized void onConnectFailed(InetSocketAddress address, long nowNanos) {

@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  * Resolves the host names of servers without blocking an event loop. Thread-safe.
  *
  * <ul>
- *   <li>Of several addresses, it avoids those that did not answer.
+ *   <li>Of several addresses, it avoids those that did not answer, and moves on {@linkplain #preferNext on request}.
  *   <li>While DNS fails or is slow, it returns the last known address. Callers verify the server that they reach.
  *   <li>After {@link #invalidate}, it bypasses the caches of the JVM and of Netty. A failover may repoint a name, and the JVM keeps the old
  *       address for 30 s, longer than a call waits.
@@ -96,6 +96,13 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
     public static void requireLookup(NodeAddress seed) {
         if (!Hosts.isIpLiteral(seed.host())) {
             addressesOf(seed.host()).requireLookup();
+        }
+    }
+
+    /** Sends new connections to another address of this host than {@code current}, if it has one. */
+    public static void preferNext(NodeAddress node, InetSocketAddress current) {
+        if (!Hosts.isIpLiteral(node.host())) {
+            addressesOf(node.host()).preferNext(current);
         }
     }
 

@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.TopologyWatcher;
+import io.lettuce.core.RedisClient;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.Transports;
 import io.netty.channel.EventLoop;
@@ -155,6 +156,36 @@ class NameResolverIT {
             try (TopologyWatcher watcher = TopologyWatcher.open(
                     Deployment.parse("redis://" + name + ":" + frozen.getLocalPort()), resources)) {
                 assertThat(watcher.current().shards().get(0).primary()).isNotNull();
+            }
+        }
+    }
+
+    @Test
+    void the_primary_is_found_at_any_address_of_a_name() {
+        start(Duration.ofSeconds(20));
+        try (LocalDeployment first = LocalRedis.standalone().start();
+                LocalDeployment second = LocalRedis.standalone().start();
+                RedisClient admin = RedisClient.create(resources, second.uri());
+                var connection = admin.connect()) {
+            int port = first.primary().port();
+            connection.sync().configSet("bind", "127.0.0.4");
+            connection.sync().configSet("port", Integer.toString(port));
+            first.primary()
+                    .command(
+                            "REPLICAOF",
+                            "127.0.0.3",
+                            Integer.toString(port)); // so that the replica does not name the primary
+            dns.answer("127.0.0.1", "127.0.0.2", "127.0.0.4");
+
+            try (TopologyWatcher watcher =
+                    TopologyWatcher.open(Deployment.parse("redis://" + name + ":" + port), resources)) {
+                assertThat(connection.sync().info("server"))
+                        .contains("run_id:"
+                                + watcher.current().shards().get(0).primary().runId());
+                assertThat(resolver.resolve(InetSocketAddress.createUnresolved(name, port)))
+                        .as("further connections")
+                        .succeedsWithin(Duration.ofSeconds(30))
+                        .isEqualTo(new InetSocketAddress("127.0.0.4", port));
             }
         }
     }

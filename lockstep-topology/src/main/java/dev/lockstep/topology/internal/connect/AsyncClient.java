@@ -5,6 +5,7 @@ import io.lettuce.core.ConnectionBuilder;
 import io.lettuce.core.ConnectionFuture;
 import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisChannelWriter;
+import io.lettuce.core.RedisConnectionStateListener;
 import io.lettuce.core.StatefulRedisConnectionImpl;
 import io.lettuce.core.api.StatefulConnection;
 import io.lettuce.core.api.sync.RedisCommands;
@@ -14,13 +15,17 @@ import io.lettuce.core.protocol.PushHandler;
 import io.lettuce.core.resource.ClientResources;
 import io.netty.bootstrap.Bootstrap;
 import io.netty.channel.EventLoop;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A Lettuce client whose connections have no {@code sync()}. Lettuce builds that dynamic proxy of a thousand methods with the first
@@ -34,8 +39,23 @@ public class AsyncClient extends LentClient {
     /** The event loop of each connection, including those still connecting. Guarded by itself. */
     private final Map<Object, EventLoop> eventLoops = new WeakHashMap<>();
 
+    private final Map<Object, InetSocketAddress> peers = Collections.synchronizedMap(new WeakHashMap<>());
+
     public AsyncClient(ClientResources resources) {
         super(resources, recorder -> CommandLatencyRecorder.disabled());
+        connectionEvents.addListener(new RedisConnectionStateListener() {
+            @Override
+            public void onRedisConnected(RedisChannelHandler<?, ?> connection, SocketAddress peer) {
+                if (peer instanceof InetSocketAddress address) {
+                    peers.put(connection, address);
+                }
+            }
+        });
+    }
+
+    /** The IP address and port that a connection has reached; null if it has none. */
+    public @Nullable InetSocketAddress peerOf(StatefulConnection<?, ?> connection) {
+        return peers.get(connection);
     }
 
     /** Chooses the event loop as Netty would. */

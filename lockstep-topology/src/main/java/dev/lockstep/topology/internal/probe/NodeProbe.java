@@ -132,6 +132,11 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     }
 
     @Override
+    boolean isReplica() {
+        return state().isReachableReplica();
+    }
+
+    @Override
     CompletableFuture<PollResult> sendPoll(
             StatefulRedisConnection<String, String> connection, long nowNanos, boolean failoverSuspected) {
         // A proxy that rejects HELLO and CLIENT gets only PING, in place of INFO server too.

@@ -13,6 +13,7 @@ import dev.lockstep.topology.internal.connect.ConnectionStyle;
 import dev.lockstep.topology.internal.connect.ProbeConnection;
 import dev.lockstep.topology.internal.connect.Problem;
 import io.lettuce.core.api.StatefulConnection;
+import java.net.InetSocketAddress;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -68,6 +69,11 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
         if (attempted) {
             NameResolver.invalidate(address, context.nanoClock().getAsLong());
         }
+        C replaced = connector.connection();
+        InetSocketAddress peer = replaced == null ? null : context.client().peerOf(replaced);
+        if (peer != null && isReplica()) { // a redial looks for the primary, which may have another address of the name
+            NameResolver.preferNext(address, peer);
+        }
         return NameResolver.connectToAnyAddress(
                 address, opener, failure -> Problem.of(failure, style).kind() == TopologyException.Kind.UNREACHABLE);
     }
@@ -92,6 +98,10 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
         return refused
                 ? PollBudget.MAX_DIAL_DELAY_NANOS
                 : context.schedule().dialDelayNanos(attempts, failoverSuspected);
+    }
+
+    boolean isReplica() {
+        return false;
     }
 
     /** Sends the commands of one poll. */
