@@ -219,6 +219,19 @@ class PropertiesTest {
     }
 
     @Test
+    void aVariableOfADataSourceGetsTheSpellingThatBinds() {
+        String advice = "Did you mean LOCKSTEP_FOLLOW_DATASOURCE_ORDERSDATASOURCE_URL?";
+        withVariables(
+                        "LOCKSTEP_FOLLOW_DATA_SOURCE_ORDERSDATASOURCE_URL=jdbc:orders",
+                        "LOCKSTEP_FOLLOW_DATASOURCE_ORDERS_DATA_SOURCE_URL=jdbc:orders")
+                .run(application -> assertThat(application
+                                .getBean(UnboundProperties.class)
+                                .report()
+                                .values())
+                        .containsExactly(advice, advice));
+    }
+
+    @Test
     void aCacheNameWithoutBracketsGetsItsSpelling() {
         withVariables()
                 .withInitializer(context -> TestPropertyValues.of(Map.of(

@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.UnaryOperator;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.bind.BindException;
@@ -30,6 +31,8 @@ record UnboundVariables(List<Class<?>> types, Collection<String> settings, Unary
     private static final String PREFIX = "LOCKSTEP_";
     private static final Pattern KUBERNETES_SERVICE =
             Pattern.compile(".*_(SERVICE_HOST|SERVICE_PORT_.*|PORT|PORT_\\d+_.*)");
+    private static final Pattern DATA_SOURCE_SETTING =
+            Pattern.compile("FOLLOW_(?:DATA_SOURCE_|DATASOURCE_(?=.*_.*_))(.+)(_(?:URL|USERNAME|PASSWORD|TABLES))");
 
     /** The advice for each such variable. */
     Map<String, String> find(SystemEnvironmentPropertySource source) {
@@ -71,6 +74,11 @@ record UnboundVariables(List<Class<?>> types, Collection<String> settings, Unary
             return "An environment variable cannot refer to a cache whose name contains an underscore. Set"
                     + " lockstep.cache.[" + String.join("_", words.subList(1, words.size() - 1)) + "]."
                     + words.get(words.size() - 1) + " in a file, or in SPRING_APPLICATION_JSON";
+        }
+        Matcher dataSource = DATA_SOURCE_SETTING.matcher(String.join("_", words).toUpperCase(Locale.ROOT));
+        if (dataSource.matches()) { // within a map's name and key, Spring Boot reads each underscore as a dot
+            return "Did you mean " + PREFIX + "FOLLOW_DATASOURCE_"
+                    + dataSource.group(1).replace("_", "") + dataSource.group(2) + "?";
         }
         if (undashed.contains(words.get(0))) {
             return words.size() == 1 ? null : propertyAdvice.apply("lockstep." + String.join(".", words));
