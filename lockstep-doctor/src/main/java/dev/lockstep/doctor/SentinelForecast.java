@@ -54,10 +54,7 @@ final class SentinelForecast {
                 .filter(sentinel -> sentinel.masterFields().values().containsKey(Sentinel.DOWN_AFTER))
                 .toList();
         if (sentinels.isEmpty()) {
-            boolean allSilent = facts.sentinels().stream()
-                    .allMatch(sentinel ->
-                            sentinel.view().wasProbed() && !sentinel.view().reachable());
-            return allSilent && shard.primary() != null ? Optional.of(NO_SENTINEL) : Optional.empty();
+            return hasLostAllSentinels(facts) ? Optional.of(NO_SENTINEL) : Optional.empty();
         }
         boolean inProgress = sentinels.stream().anyMatch(sentinel -> hasFlag(sentinel, "failover_in_progress"));
         // The sentinels do not adopt a replica that was promoted by hand.
@@ -126,6 +123,15 @@ final class SentinelForecast {
                 unsyncedReplicaWarning(shard).orElse(Message.EMPTY));
         return FailoverForecast.withoutCandidate(shard)
                 .or(() -> Optional.of(FailoverForecast.overdue(lateMillis, detail)));
+    }
+
+    /** If no primary was ever found, the discovery error says more. */
+    private static boolean hasLostAllSentinels(ObservedFacts facts) {
+        return facts.discoveryError().isEmpty()
+                && !facts.sentinels().isEmpty()
+                && facts.sentinels().stream()
+                        .map(Sentinel::view)
+                        .allMatch(view -> view.wasProbed() && !view.reachable());
     }
 
     /** CKQUORUM also counts sentinels that reject vote requests. One of them can still lead the failover, with its own vote. */
