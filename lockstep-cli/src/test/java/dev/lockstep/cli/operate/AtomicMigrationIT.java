@@ -65,7 +65,7 @@ class AtomicMigrationIT {
             assertThat(to.command("INFO", "errorstats")).asString().contains("NOPERM:count=1\r");
 
             Run switchover = Run.of("switchover", redis.uri(), "--to", replicaOf(redis, to));
-            assertThat(switchover.out() + switchover.err()).contains("cannot check", "+" + command);
+            assertThat(switchover.out() + switchover.err()).contains("Cannot check", "+" + command);
             assertThat(switchover.code()).as(switchover.err()).isZero();
         }
     }
