@@ -34,7 +34,7 @@ class KeywiseIT {
     private static final String LIBRARY = "#!lua name=lib\nredis.register_function('f', function() return %d end)";
 
     /** Redis 6.2 cannot take away a single subcommand. */
-    private static final String NO_TRACKING = "-client +client|setname +client|id";
+    static final String NO_TRACKING = "-client +client|setname +client|id";
 
     @TempDir
     Path spool;

@@ -22,11 +22,14 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The copy key by key with large values, slow links, frequent flushes, and feeds that fail it. */
 @Tag("long")
@@ -207,6 +210,40 @@ class KeywiseLimitsIT {
                         .until(() -> "2".equals(target.primary().command("GET", "quiet")));
                 run(source, "SET quiet 3");
                 assertEqual(sync, source, target, 1);
+            }
+        }
+    }
+
+    /** As when a key with a new, short TTL expires during the last round of a cut-over. Without a feed, nothing reports that. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aKeyThatVanishesDuringARoundIsDeletedInThatRound(boolean afterFlush) throws InterruptedException, IOException {
+        AtomicBoolean vanishes = new AtomicBoolean();
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Between proxy = new Between(
+                        source.primary().port(),
+                        () -> arrived -> {
+                            if (arrived.indexOf("\r\nSCAN\r\n") >= 0 && vanishes.getAndSet(false)) {
+                                run(source, "DEL session");
+                            }
+                            return Between.AS_IT_IS.take(arrived);
+                        },
+                        () -> Between.AS_IT_IS)) {
+            KeywiseIT.allowAllBut(source, "-psync", KeywiseIT.NO_TRACKING);
+            run(source, "MSET session 1 other 1");
+            SyncSettings settings = Sync.from(
+                            Deployment.parse(KeywiseIT.asCopier("redis://127.0.0.1:" + proxy.port() + Copies.SLOW)))
+                    .to(Deployment.parse(target.uri() + Copies.SLOW))
+                    .spool(spool);
+            try (Sync sync = Copies.inStep(settings, BOUND)) {
+                if (afterFlush) { // the next round then begins with the target
+                    run(source, "SELECT 1", "FLUSHDB");
+                }
+                vanishes.set(true);
+
+                assertEqual(sync, source, target, 1);
+                assertThat(target.primary().command("EXISTS", "session")).isEqualTo(0L);
             }
         }
     }

@@ -329,7 +329,8 @@ final class KeywiseWorker implements AutoCloseable {
         roundStartNanos = context.nowNanos();
         rounds.onRoundStart();
         group.functions().copy(partition, source, target);
-        round = new ScanRound(source, reader, target, partition.selection(), pacer, databases);
+        boolean followsGapOrFlush = !rounds.hasCompleted(rounds.firstAfterGapOrFlush());
+        round = new ScanRound(source, reader, target, partition.selection(), pacer, databases, followsGapOrFlush);
     }
 
     /**

@@ -15,10 +15,12 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
 
 /**
- * One full scan of source and target in a key-by-key copy. It yields every key that may differ: first those that only the target has, whose
- * removal frees memory there, then all keys of the source. Confined to one thread.
+ * One full scan of source and target in a key-by-key copy. It yields every key that may differ: all keys of the source, and then
+ * those that only the target has. In the other order it would miss a key that expires in between, which happens even while writes are
+ * paused. Confined to one thread.
  */
 final class ScanRound {
 
@@ -33,22 +35,30 @@ final class ScanRound {
     private final BatchPacer pacer;
     private final long ownerChangesBefore;
     private final boolean slotsStableAtStart;
-    private final TargetKeyScan targetScan;
+    private final TargetNodes target;
+    private final KeySelection selection;
     private final SourceScan sourceScan;
     private final ArrayDeque<DatabaseKey> targetKeys = new ArrayDeque<>();
     private final ArrayDeque<DatabaseKey> sourceKeys = new ArrayDeque<>();
     /** The large keys whose reads are deferred to limit the load on the source. */
     private final Map<DatabaseKey, Long> deferredSizes = new LinkedHashMap<>();
 
-    private boolean targetHasMore = true;
+    /** Null unless a scan of the target has more pages. */
+    private @Nullable TargetKeyScan targetScan;
 
+    private boolean hasScannedSource;
+    /** Whether the target has yet to be scanned after the source. */
+    private boolean needsFinalTargetScan;
+
+    /** @param freesTargetFirst whether to scan the target before the source too, since many stale keys may take up its memory */
     ScanRound(
             SourcePrimaries source,
             ValueReader reader,
             TargetNodes target,
             KeySelection selection,
             BatchPacer pacer,
-            Set<Integer> databases)
+            Set<Integer> databases,
+            boolean freesTargetFirst)
             throws RetryLaterException, InterruptedException {
         this.source = source;
         this.reader = reader;
@@ -57,7 +67,10 @@ final class ScanRound {
         source.refreshSlots();
         this.ownerChangesBefore = source.ownerChanges();
         this.slotsStableAtStart = source.areSlotsStable();
-        this.targetScan = scanTarget(target, SlotSets.all(), selection, targetKeys);
+        this.target = target;
+        this.selection = selection;
+        this.targetScan = freesTargetFirst ? scanTarget(target, SlotSets.all(), selection, targetKeys) : null;
+        this.needsFinalTargetScan = !freesTargetFirst;
         this.sourceScan = new SourceScan(source, source.databases(), selection.withoutMapping());
     }
 
@@ -78,22 +91,34 @@ final class ScanRound {
         if (deferredSizes.size() >= MAX_DEFERRED_KEYS) {
             return List.of();
         }
-        if (targetKeys.isEmpty() && targetHasMore) {
-            targetHasMore = targetScan.scanNextPage();
+        if (needsFinalTargetScan && !isScanningTarget() && hasScannedSource) {
+            needsFinalTargetScan = false;
+            targetScan = scanTarget(target, SlotSets.all(), selection, targetKeys);
         }
-        if (!targetKeys.isEmpty() || targetHasMore) {
+        if (targetKeys.isEmpty() && targetScan != null && !targetScan.scanNextPage()) {
+            targetScan = null;
+        }
+        if (isScanningTarget()) {
             List<DatabaseKey> batch = take(targetKeys, maxKeys);
             pacer.acquireKeys(batch.size());
             batch.forEach(key -> databases.add(key.database()));
-            // Keep only the keys that EXISTS does not find at the source. The source scan yields the others later.
-            return reader.findPossiblyMissing(batch);
+            // Keep only the keys that EXISTS does not find at the source. The source scan yields the others.
+            List<DatabaseKey> missing = reader.findPossiblyMissing(batch);
+            needsFinalTargetScan |= !hasScannedSource && missing.size() < batch.size();
+            return missing;
         }
         if (sourceKeys.isEmpty() && !sourceScan.isDone()) {
             sourceKeys.addAll(sourceScan.nextPage(maxKeys));
             // A page without a selected key loads the source too, so it counts as one key for throttling.
             pacer.acquireKeys(sourceKeys.isEmpty() ? 1 : 0);
         }
-        return take(sourceKeys, maxKeys);
+        List<DatabaseKey> batch = take(sourceKeys, maxKeys);
+        hasScannedSource = sourceKeys.isEmpty() && sourceScan.isDone();
+        return batch;
+    }
+
+    private boolean isScanningTarget() {
+        return targetScan != null || !targetKeys.isEmpty();
     }
 
     private static List<DatabaseKey> take(ArrayDeque<DatabaseKey> from, int maxKeys) {
@@ -135,7 +160,7 @@ final class ScanRound {
     }
 
     private boolean hasScanned() {
-        return !targetHasMore && targetKeys.isEmpty() && sourceKeys.isEmpty() && sourceScan.isDone();
+        return hasScannedSource && !needsFinalTargetScan && !isScanningTarget();
     }
 
     /**
