@@ -106,7 +106,8 @@ final class KeySizeTable {
      */
     void recordRequest(long requestBytes, boolean isCertain) {
         long bufferBytes = requestBytes + layout.spareBufferBytes(requestBytes);
-        recordPeak(isCertain ? bufferBytes : 0, bufferBytes + bufferBytes / 4);
+        long minBufferBytes = isCertain ? requestBytes + layout.minSpareBufferBytes(requestBytes) : 0;
+        recordPeak(minBufferBytes, bufferBytes + bufferBytes / 4);
     }
 
     /** Records the peak after a request has run: its spare buffer stays for the next writes. */

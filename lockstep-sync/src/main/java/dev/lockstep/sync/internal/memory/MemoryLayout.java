@@ -65,6 +65,8 @@ final class MemoryLayout {
     private final int keyEntryBytes;
     /** The request size from which the server no longer allocates a spare buffer of the same size. */
     private final long maxDoubledRequestBytes;
+    /** Whether the server certainly has that limit. Redis 8.0 and 8.2 were released without it, but a patch release may have it. */
+    private final boolean isDoublingLimitCertain;
 
     private final long maxIntsetEntries;
     private final Map<Family, PackingLimit> packingLimits = new EnumMap<>(Family.class);
@@ -94,6 +96,7 @@ final class MemoryLayout {
         this.keyEntryBytes = DICT_ENTRY_BYTES + (linksKeys ? 2 * Long.BYTES : 0);
         this.maxDoubledRequestBytes =
                 version.isValkey() || version.isRedisBefore(8, 0) ? Long.MAX_VALUE : facts.number("maxmemory") / 32;
+        this.isDoublingLimitCertain = !version.isRedisBefore(8, 4);
         this.maxIntsetEntries = facts.setting("set-max-intset-entries", Long.MAX_VALUE);
         packingLimits.put(Family.HASH, limitOf(facts, "hash-max-ziplist"));
         packingLimits.put(Family.SORTED_SET, limitOf(facts, "zset-max-ziplist"));
@@ -131,8 +134,13 @@ final class MemoryLayout {
         return allocationBytes(length + (length < 32 ? 2 : length < 256 ? 4 : 6));
     }
 
-    /** After a large argument, a server allocates a buffer of that size for the next one. Redis 8 has a limit for that. */
+    /** After a large argument, a server allocates a buffer of that size for the next one. Redis 8.4 has a limit for that. */
     long spareBufferBytes(long requestBytes) {
+        return isDoublingLimitCertain ? minSpareBufferBytes(requestBytes) : requestBytes;
+    }
+
+    /** A lower bound for {@link #spareBufferBytes}. */
+    long minSpareBufferBytes(long requestBytes) {
         return requestBytes < maxDoubledRequestBytes ? requestBytes : 0;
     }
 
