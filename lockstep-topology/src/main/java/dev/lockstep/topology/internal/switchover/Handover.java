@@ -312,8 +312,9 @@ final class Handover {
                 ClientDisconnector.disconnectBlocked(oldPrimary);
             }
         } catch (RedisException e) {
-            remarks.add("Cannot disconnect the clients in blocking commands such as BRPOP: " + e.getMessage()
-                    + ". They get an UNBLOCKED error instead; check that your queue workers are still running");
+            remarks.add("Cannot disconnect the clients of the old primary: " + e.getMessage()
+                    + ". Their writes can get READONLY, and blocking commands such as BRPOP get an UNBLOCKED error; check"
+                    + " that your queue workers are still running");
         }
     }
 
