@@ -52,7 +52,7 @@ import org.springframework.util.function.SingletonSupplier;
 public final class DatabaseCache implements Cache {
 
     /** Whether {@code sync = true} applies, and to which kind of method. */
-    private enum Sync {
+    private enum SyncMode {
         NONE,
         BLOCKING,
         /** The caller may be an event loop, which must not wait long. */
@@ -97,7 +97,7 @@ public final class DatabaseCache implements Cache {
 
     @Override
     public @Nullable ValueWrapper get(Object key) {
-        return find(keyResolver.get().resolve(key), CachedCall.current(), Sync.NONE);
+        return find(keyResolver.get().resolve(key), CachedCall.current(), SyncMode.NONE);
     }
 
     /** Whether the current transaction has evicted this key. It must then bypass the cache to see its own writes. */
@@ -120,7 +120,7 @@ public final class DatabaseCache implements Cache {
      *
      * @param call the annotated method call that runs on a miss; null if the application calls the cache directly
      */
-    private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, Sync sync) {
+    private @Nullable ValueWrapper find(ResolvedKey key, @Nullable CachedCall call, SyncMode sync) {
         CacheOpener.OpenCache opened = opener.getOrNull();
         if (opened == null) {
             return null;
@@ -219,15 +219,16 @@ public final class DatabaseCache implements Cache {
         return null;
     }
 
-    private Lookup<Object> lookUp(ReadThrough<Object, Object> readThrough, ValueSource source, Object key, Sync sync) {
+    private Lookup<Object> lookUp(
+            ReadThrough<Object, Object> readThrough, ValueSource source, Object key, SyncMode sync) {
         // Do not wait for a load that may need this thread's connection, or whose manual put may never come.
-        if (source.holdsConnection() || (group.fillsOnPut() && sync == Sync.NONE)) {
+        if (source.holdsConnection() || (group.fillsOnPut() && sync == SyncMode.NONE)) {
             return readThrough.lookUpWithoutWaiting(key);
         }
-        if (sync == Sync.BLOCKING && group.settings.waitForOthers() == null) {
+        if (sync == SyncMode.BLOCKING && group.settings.waitForOthers() == null) {
             return readThrough.lookUpAwaitingLoad(key);
         }
-        return sync == Sync.NONE ? readThrough.lookUpWithAdaptiveWait(key) : readThrough.lookUp(key);
+        return sync == SyncMode.NONE ? readThrough.lookUpWithAdaptiveWait(key) : readThrough.lookUp(key);
     }
 
     private static @Nullable ValueWrapper toValueWrapper(Lookup<Object> lookup) {
@@ -256,7 +257,7 @@ public final class DatabaseCache implements Cache {
         }
         CachedCall call = CachedCall.beginLoading(key, loader);
         try {
-            ValueWrapper found = find(resolved, call, Sync.BLOCKING);
+            ValueWrapper found = find(resolved, call, SyncMode.BLOCKING);
             if (found != null) {
                 return unwrapped(found);
             }
@@ -288,7 +289,7 @@ public final class DatabaseCache implements Cache {
         }
         CachedCall call = CachedCall.beginLoading(key, loader);
         try {
-            ValueWrapper found = find(resolved, call, Sync.ASYNC);
+            ValueWrapper found = find(resolved, call, SyncMode.ASYNC);
             if (found != null) {
                 return CompletableFuture.completedFuture(unwrapped(found));
             }

@@ -85,11 +85,6 @@ public final class RetryLaterException extends Exception implements Message.Carr
     }
 
     /** Joins the messages of an exception and its causes. */
-    public static String describeCauses(Throwable e) {
-        return causesMessage(e).toString();
-    }
-
-    /** As {@link #describeCauses}, but translatable. */
     public static Message causesMessage(Throwable e) {
         Message text = Message.EMPTY;
         for (Throwable cause : Causes.of(e)) {

@@ -46,11 +46,10 @@ final class ScanRound {
     /** Null unless a scan of the target has more pages. */
     private @Nullable TargetKeyScan targetScan;
 
-    private boolean hasScannedSource;
     /** Whether the target has yet to be scanned after the source. */
     private boolean needsFinalTargetScan;
 
-    /** @param freesTargetFirst whether to scan the target before the source too, since many stale keys may take up its memory */
+    /** @param scansTargetFirst whether to scan the target before the source too, since many stale keys may take up its memory */
     ScanRound(
             SourcePrimaries source,
             ValueReader reader,
@@ -58,7 +57,7 @@ final class ScanRound {
             KeySelection selection,
             BatchPacer pacer,
             Set<Integer> databases,
-            boolean freesTargetFirst)
+            boolean scansTargetFirst)
             throws RetryLaterException, InterruptedException {
         this.source = source;
         this.reader = reader;
@@ -69,8 +68,8 @@ final class ScanRound {
         this.slotsStableAtStart = source.areSlotsStable();
         this.target = target;
         this.selection = selection;
-        this.targetScan = freesTargetFirst ? scanTarget(target, SlotSets.all(), selection, targetKeys) : null;
-        this.needsFinalTargetScan = !freesTargetFirst;
+        this.targetScan = scansTargetFirst ? scanTarget(target, SlotSets.all(), selection, targetKeys) : null;
+        this.needsFinalTargetScan = !scansTargetFirst;
         this.sourceScan = new SourceScan(source, source.databases(), selection.withoutMapping());
     }
 
@@ -91,7 +90,7 @@ final class ScanRound {
         if (deferredSizes.size() >= MAX_DEFERRED_KEYS) {
             return List.of();
         }
-        if (needsFinalTargetScan && !isScanningTarget() && hasScannedSource) {
+        if (needsFinalTargetScan && !isScanningTarget() && hasScannedSource()) {
             needsFinalTargetScan = false;
             targetScan = scanTarget(target, SlotSets.all(), selection, targetKeys);
         }
@@ -104,7 +103,7 @@ final class ScanRound {
             batch.forEach(key -> databases.add(key.database()));
             // Keep only the keys that EXISTS does not find at the source. The source scan yields the others.
             List<DatabaseKey> missing = reader.findPossiblyMissing(batch);
-            needsFinalTargetScan |= !hasScannedSource && missing.size() < batch.size();
+            needsFinalTargetScan |= !hasScannedSource() && missing.size() < batch.size();
             return missing;
         }
         if (sourceKeys.isEmpty() && !sourceScan.isDone()) {
@@ -112,9 +111,11 @@ final class ScanRound {
             // A page without a selected key loads the source too, so it counts as one key for throttling.
             pacer.acquireKeys(sourceKeys.isEmpty() ? 1 : 0);
         }
-        List<DatabaseKey> batch = take(sourceKeys, maxKeys);
-        hasScannedSource = sourceKeys.isEmpty() && sourceScan.isDone();
-        return batch;
+        return take(sourceKeys, maxKeys);
+    }
+
+    private boolean hasScannedSource() {
+        return sourceKeys.isEmpty() && sourceScan.isDone();
     }
 
     private boolean isScanningTarget() {
@@ -160,7 +161,7 @@ final class ScanRound {
     }
 
     private boolean hasScanned() {
-        return hasScannedSource && !needsFinalTargetScan && !isScanningTarget();
+        return hasScannedSource() && !needsFinalTargetScan && !isScanningTarget();
     }
 
     /**

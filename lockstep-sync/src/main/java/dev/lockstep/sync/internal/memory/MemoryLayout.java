@@ -66,7 +66,7 @@ final class MemoryLayout {
     /** The request size from which the server no longer allocates a spare buffer of the same size. */
     private final long maxDoubledRequestBytes;
     /** Whether the server certainly has that limit. Redis 8.0 and 8.2 were released without it, but a patch release may have it. */
-    private final boolean isDoublingLimitCertain;
+    private final boolean alwaysLimitsSpareBuffer;
 
     private final long maxIntsetEntries;
     private final Map<Family, PackingLimit> packingLimits = new EnumMap<>(Family.class);
@@ -96,7 +96,7 @@ final class MemoryLayout {
         this.keyEntryBytes = DICT_ENTRY_BYTES + (linksKeys ? 2 * Long.BYTES : 0);
         this.maxDoubledRequestBytes =
                 version.isValkey() || version.isRedisBefore(8, 0) ? Long.MAX_VALUE : facts.number("maxmemory") / 32;
-        this.isDoublingLimitCertain = !version.isRedisBefore(8, 4);
+        this.alwaysLimitsSpareBuffer = !version.isRedisBefore(8, 4);
         this.maxIntsetEntries = facts.setting("set-max-intset-entries", Long.MAX_VALUE);
         packingLimits.put(Family.HASH, limitOf(facts, "hash-max-ziplist"));
         packingLimits.put(Family.SORTED_SET, limitOf(facts, "zset-max-ziplist"));
@@ -136,7 +136,7 @@ final class MemoryLayout {
 
     /** After a large argument, a server allocates a buffer of that size for the next one. Redis 8.4 has a limit for that. */
     long spareBufferBytes(long requestBytes) {
-        return isDoublingLimitCertain ? minSpareBufferBytes(requestBytes) : requestBytes;
+        return alwaysLimitsSpareBuffer ? minSpareBufferBytes(requestBytes) : requestBytes;
     }
 
     /** A lower bound for {@link #spareBufferBytes}. */

@@ -154,7 +154,8 @@ public final class ServerLinkOpener {
 
     /** Netty ends a connect error with the socket address, as in {@code Connection refused: localhost/127.0.0.1:6379}. */
     private static Message connectFailure(Throwable failure) {
-        return Message.verbatim(RetryLaterException.describeCauses(failure).replaceAll(": \\S*/\\S+:\\d+", ""));
+        return Message.verbatim(
+                RetryLaterException.causesMessage(failure).toString().replaceAll(": \\S*/\\S+:\\d+", ""));
     }
 
     /** Logs in once the deployment's provider has supplied the credentials, which it may do on any thread. */

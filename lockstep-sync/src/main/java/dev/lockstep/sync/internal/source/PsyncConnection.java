@@ -212,7 +212,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     private void leaveDetached() {
         owner.nodes().avoid(node);
-        close(Message.of("sync.psync.detached", node));
+        onClosed(Message.of("sync.psync.detached", node));
     }
 
     /** Returns whether it has ended the connection, because the snapshot must come from another node. */
@@ -315,7 +315,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (serverInfo != null
                 && serverInfo.role() == Role.REPLICA
                 && !replicationId.equals(serverInfo.position().replicationId())) {
-            close(Message.of("sync.psync.id-changed"));
+            onClosed(Message.of("sync.psync.id-changed"));
             return;
         }
         if (leaveIfKeysMayDiffer()) {
@@ -382,7 +382,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (serverInfo != null
                 && !replicationId.isEmpty()
                 && !replicationId.equals(serverInfo.position().replicationId())) {
-            close(Message.of("sync.psync.id-changed")); // so it may lack what the target holds
+            onClosed(Message.of("sync.psync.id-changed")); // so it may lack what the target holds
             return;
         }
         if (!replicationId.isEmpty()) {
@@ -442,7 +442,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         }
         Message silence = silenceIfDead();
         if (silence != null) {
-            close(Message.of("sync.psync.silent", node, silence));
+            onClosed(Message.of("sync.psync.silent", node, silence));
             return;
         }
         // A detached node goes on sending pings, but none of the shard's writes.
@@ -520,10 +520,6 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     @Override
     public void onClosed(Message reason) {
-        close(reason);
-    }
-
-    void close(Message reason) {
         if (isEnded()) {
             return;
         }

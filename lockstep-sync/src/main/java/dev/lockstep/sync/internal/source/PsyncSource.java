@@ -126,7 +126,7 @@ public final class PsyncSource implements AutoCloseable {
     public void setSuspended(boolean suspend) {
         loop.execute(() -> {
             if (suspend && connection != null) {
-                connection.close(Message.of("sync.psync.promoting"));
+                connection.onClosed(Message.of("sync.psync.promoting"));
             }
             suspended = suspend;
         });
