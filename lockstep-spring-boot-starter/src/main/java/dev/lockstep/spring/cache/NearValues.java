@@ -5,6 +5,7 @@ import dev.lockstep.client.Tracked;
 import dev.lockstep.client.View;
 import dev.lockstep.nearcache.NearCache;
 import dev.lockstep.nearcache.NearCacheSpec;
+import dev.lockstep.spring.internal.connection.CallbackThreads;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
@@ -49,7 +50,7 @@ final class NearValues implements AutoCloseable {
     /** As {@link #read}, without waiting. */
     CompletionStage<@Nullable NearValue> readAsync(byte[] key) {
         misses.increment();
-        return nearCache.getAsync(key);
+        return nearCache.getAsync(key).thenApplyAsync(value -> value, CallbackThreads.EXECUTOR);
     }
 
     /** Whether the value just read may be returned: a replica may lack what the session has seen elsewhere. */

@@ -1,6 +1,7 @@
 package dev.lockstep.spring.internal.session;
 
 import dev.lockstep.spring.internal.connection.BlockingStreamReads;
+import dev.lockstep.spring.internal.connection.CallbackThreads;
 import dev.lockstep.spring.internal.connection.ExceptionTranslation;
 import dev.lockstep.spring.internal.connection.InterfaceProxy;
 import dev.lockstep.spring.internal.connection.ReactiveCrossSlotFallback;
@@ -58,8 +59,8 @@ public record ReactiveCalls(
         RequestSession request = contextSession != null ? contextSession : RequestSession.current();
         Publisher<?> reply;
         try {
-            reply = (Publisher<?>)
-                    InterfaceProxy.invokeOn(connections.apply(request).reactive(), method, arguments);
+            reply = CallbackThreads.publishOn((Publisher<?>)
+                    InterfaceProxy.invokeOn(connections.apply(request).reactive(), method, arguments));
         } catch (RuntimeException | Error e) {
             throw e;
         } catch (Throwable e) {
@@ -77,7 +78,7 @@ public record ReactiveCalls(
         }
         Publisher<?> fallback = crossSlotFallback.fallbackFor(failure, method, arguments);
         if (fallback != null) {
-            return (Publisher<T>) fallback;
+            return CallbackThreads.publishOn((Publisher<T>) fallback);
         }
         DataAccessException translated = ExceptionTranslation.translate(failure);
         return Flux.error(translated != null ? translated : failure);

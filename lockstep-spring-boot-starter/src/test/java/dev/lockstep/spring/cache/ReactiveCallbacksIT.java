@@ -1,0 +1,143 @@
+package dev.lockstep.spring.cache;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.spring.internal.connection.InterfaceProxy;
+import java.time.Duration;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.springframework.cache.annotation.CacheEvict;
+import org.springframework.cache.annotation.Cacheable;
+import org.springframework.context.annotation.Bean;
+import org.springframework.data.redis.cache.RedisCacheManager;
+import org.springframework.data.redis.cache.RedisCacheWriter;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.core.ReactiveStringRedisTemplate;
+import org.springframework.data.redis.core.StringRedisTemplate;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+
+/** The callback of a reactive command can make a blocking call, as it can with Spring Data Redis alone. */
+class ReactiveCallbacksIT {
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(20);
+
+    static class Greetings {
+
+        @Cacheable("greetings")
+        public Mono<String> greet(String name) {
+            return Mono.just("hello " + name);
+        }
+
+        @CacheEvict(cacheNames = "greetings", key = "#name")
+        public Mono<String> forget(String name, Mono<String> update) {
+            return update;
+        }
+    }
+
+    static class StandardWriter {
+
+        @Bean
+        RedisCacheManager cacheManager(RedisConnectionFactory factory) {
+            return RedisCacheManager.create(factory);
+        }
+    }
+
+    static class CustomWriter {
+
+        @Bean
+        RedisCacheManager cacheManager(RedisConnectionFactory factory) {
+            RedisCacheWriter standard = RedisCacheWriter.nonLockingRedisCacheWriter(factory);
+            RedisCacheWriter custom = InterfaceProxy.of(
+                    RedisCacheWriter.class,
+                    (method, arguments) -> InterfaceProxy.invokeOn(standard, method, arguments));
+            return RedisCacheManager.builder(custom).build();
+        }
+    }
+
+    /** Delays the next reply, so that it cannot arrive before its callback is attached. */
+    private static void delayReplies(LocalDeployment servers) {
+        servers.primary().command("CLIENT", "PAUSE", "200");
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, false", "true, false", "true, true"})
+    void anOwnCacheManagerStoresAndEvictsTheValueOfAMono(boolean hasCustomWriter, boolean isExtended) {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            CachesIT.shop(servers, "lockstep.caching.all-managers=" + isExtended)
+                    .withUserConfiguration(Greetings.class, hasCustomWriter ? CustomWriter.class : StandardWriter.class)
+                    .run(application -> {
+                        Greetings greetings = application.getBean(Greetings.class);
+                        var reactive = application.getBean(ReactiveStringRedisTemplate.class);
+                        var blocking = application.getBean(StringRedisTemplate.class);
+                        blocking.opsForValue().set("name", "Ada");
+
+                        delayReplies(servers);
+                        assertThat(greetings.greet("Ada").block(TIMEOUT)).isEqualTo("hello Ada");
+                        await().until(() -> blocking.hasKey("greetings::Ada"));
+
+                        delayReplies(servers);
+                        greetings
+                                .forget("Ada", reactive.opsForValue().get("name"))
+                                .block(TIMEOUT);
+                        await().until(() -> !blocking.hasKey("greetings::Ada"));
+                    });
+        }
+    }
+
+    @Test
+    void callbacksOfValuesErrorsAndNearCacheLoadsCanBlock() {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            CachesIT.shop(servers, "lockstep.near-cache.greetings.entries=100")
+                    .withUserConfiguration(Greetings.class)
+                    .run(application -> {
+                        var reactive = application.getBean(ReactiveStringRedisTemplate.class);
+                        var blocking = application.getBean(StringRedisTemplate.class);
+                        Greetings greetings = application.getBean(Greetings.class);
+                        blocking.opsForList().rightPushAll("names", "Ada", "Bob");
+                        greetings.greet("Ada").block(TIMEOUT);
+                        await().until(() -> blocking.hasKey("greetings::Ada"));
+
+                        List<Flux<?>> replies = List.of(
+                                reactive.opsForList().size("names").flux(),
+                                reactive.opsForList().range("names", 0, -1),
+                                reactive.opsForValue()
+                                        .get("names")
+                                        .onErrorReturn("WRONGTYPE")
+                                        .flux(),
+                                Flux.defer(() -> greetings.greet("Ada")));
+                        for (Flux<?> reply : replies) {
+                            delayReplies(servers);
+                            assertThat(reply.map(any -> blocking.opsForList().size("names"))
+                                            .blockLast(TIMEOUT))
+                                    .isEqualTo(2);
+                        }
+                    });
+        }
+    }
+
+    @Test
+    void repliesKeepTheirOrder() {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            CachesIT.shop(servers).run(application -> {
+                var values =
+                        application.getBean(ReactiveStringRedisTemplate.class).opsForValue();
+                Queue<Long> counts = new ConcurrentLinkedQueue<>();
+
+                for (int i = 0; i < 5_000; i++) {
+                    values.increment("count").subscribe(counts::add);
+                }
+
+                await().atMost(TIMEOUT).until(() -> counts.size() == 5_000);
+                assertThat(List.copyOf(counts)).isSorted();
+            });
+        }
+    }
+}
