@@ -73,6 +73,7 @@ final class LoadClaims {
         private final byte[] holderId;
         private final CompletableFuture<Claim> settled = new CompletableFuture<>();
         private byte @Nullable [] existingValue;
+        private byte @Nullable [] awaitedHolder;
         private volatile boolean released;
 
         /** The time just before the successful SET was sent; null if Redis has not confirmed one. */
@@ -117,22 +118,33 @@ final class LoadClaims {
             });
         }
 
-        /** After a longer wait, it checks that the lock's key is not another cache entry, which could stay for any time. */
+        /** After a longer wait, it checks who holds the lock. */
         private void retry(long lastBackoffMillis) {
             if (lastBackoffMillis < MAX_BACKOFF_MILLIS) {
                 attempt(Math.min(MAX_BACKOFF_MILLIS, lastBackoffMillis * 2));
                 return;
             }
             redis.get(claimKey).whenComplete((holder, failure) -> {
-                if (holder == null
-                        || HOLDER_ID
-                                .matcher(new String(holder, StandardCharsets.ISO_8859_1))
-                                .matches()) {
+                if (holder == null || shouldWaitFor(holder)) {
                     attempt(MAX_BACKOFF_MILLIS);
                 } else {
                     settled.complete(this);
                 }
             });
+        }
+
+        /**
+         * False for a second holder, so that failing loads do not run one by one. Also false if the lock's key is another cache entry,
+         * which could stay for any time.
+         */
+        private boolean shouldWaitFor(byte[] holder) {
+            if (awaitedHolder == null) {
+                awaitedHolder = holder;
+            }
+            return Arrays.equals(holder, awaitedHolder)
+                    && HOLDER_ID
+                            .matcher(new String(holder, StandardCharsets.ISO_8859_1))
+                            .matches();
         }
 
         /** Completes the claim if the read finds a value that was stored after the caller's miss; else runs {@code otherwise}. */

@@ -12,8 +12,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Coalesces concurrent loads of a cache key, across threads and processes.
  *
- * <p>The first caller loads. The other threads of this process wait for its result, and one of them loads if it fails. Between processes, a
- * lock key in Redis ({@link LoadClaims}) decides. Thread-safe.
+ * <p>The first caller loads. The other threads of this process wait for its result. If it fails, they all load at once, since
+ * failing one by one would multiply the wait. Between processes, a lock key in Redis ({@link LoadClaims}) decides. Thread-safe.
  */
 final class SharedLoads {
 
@@ -98,12 +98,13 @@ final class SharedLoads {
         if (loaderThread != null && other.loaderThread == loaderThread) { // the loading thread asks for its own key
             return CompletableFuture.completedFuture(ticket);
         }
-        return other.result.thenCompose(value -> {
-            if (value == null) {
-                return acquire(key, isValue, localOnly, loaderThread);
-            }
+        return other.result.thenApply(value -> {
             ticket.sharedValue = value;
-            return CompletableFuture.completedFuture(ticket);
+            // Only the registered load learns of changes to the key, so the others must not store their values.
+            if (value == null && inFlightByKey.putIfAbsent(ticket.key, ticket) != null) {
+                ticket.superseded = true;
+            }
+            return ticket;
         });
     }
 

@@ -14,10 +14,11 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** When the release of a claim checks its holder. */
+/** How long a caller waits for a claim, and when the release of one checks its holder. */
 class LoadClaimsIT {
 
     private static final byte[] KEY = "apple".getBytes(UTF_8);
@@ -122,6 +123,37 @@ class LoadClaimsIT {
         claimInAnotherPod();
 
         assertLeavesTheOtherClaim(() -> link.connections().forEach(LinkConnection::reset));
+    }
+
+    @Test
+    void afterAFailedLoadAllWaitersLoadAndOneStores() {
+        SharedLoads loads = new SharedLoads(claims);
+        SharedLoads.LoadTicket failing =
+                loads.acquire(KEY, value -> true, false, null).join();
+        var waiters = Stream.generate(() -> loads.acquire(KEY, value -> true, false, null))
+                .limit(3)
+                .toList();
+        assertThat(waiters).noneMatch(CompletableFuture::isDone);
+
+        failing.complete(null);
+
+        assertThat(waiters).allMatch(CompletableFuture::isDone);
+        assertThat(waiters).filteredOn(waiter -> !waiter.join().isSuperseded()).hasSize(1);
+        loads.supersede(KEY);
+        assertThat(waiters).allMatch(waiter -> waiter.join().isSuperseded());
+    }
+
+    @Test
+    void aCallerDoesNotWaitForASecondHolder() {
+        server.command("SET", CLAIM_KEY, UUID.randomUUID() + "/1");
+        CompletableFuture<LoadClaims.Claim> waiter = claim();
+        await().until(() -> server.calls("set") > 12); // long enough to have checked the holder
+        assertThat(waiter).isNotDone();
+
+        server.command("SET", CLAIM_KEY, UUID.randomUUID() + "/1");
+
+        await().until(waiter::isDone);
+        assertThat(waiter.join().existingValue()).isNull();
     }
 
     private CompletableFuture<LoadClaims.Claim> claim() {
