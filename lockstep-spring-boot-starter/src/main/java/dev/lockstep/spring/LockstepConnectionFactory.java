@@ -6,6 +6,7 @@ import dev.lockstep.client.Session;
 import dev.lockstep.client.View;
 import dev.lockstep.spring.internal.KeyCommandListener;
 import dev.lockstep.spring.internal.WriterProbe;
+import dev.lockstep.spring.internal.connection.CallbackThreads;
 import dev.lockstep.spring.internal.connection.ConnectionSelector;
 import dev.lockstep.spring.internal.connection.ExceptionTranslation;
 import dev.lockstep.spring.internal.connection.InitialConnection;
@@ -441,7 +442,8 @@ public class LockstepConnectionFactory extends FactorySettings {
                     throw new NoPrimaryException(
                             "Cannot open a Pub/Sub connection: no Redis primary has been" + " discovered yet");
                 }
-                return lockstep.pubSub(codec);
+                StatefulRedisPubSubConnection<?, ?> pubSub = lockstep.pubSub(codec);
+                return codec instanceof ByteArrayCodec ? pubSub : CallbackThreads.publishMessagesOn(pubSub);
             }
             if (type.isAssignableFrom(StatefulRedisConnection.class)) {
                 return blockingConnection;

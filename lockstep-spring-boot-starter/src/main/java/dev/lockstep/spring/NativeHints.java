@@ -4,6 +4,8 @@ import dev.lockstep.spring.internal.reflect.PrivateField;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
+import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
+import io.lettuce.core.pubsub.api.reactive.RedisPubSubReactiveCommands;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aot.hint.MemberCategory;
@@ -25,6 +27,8 @@ final class NativeHints implements RuntimeHintsRegistrar {
 
     private static final List<Class<?>> PROXIED_INTERFACES = List.of(
             StatefulRedisConnection.class,
+            StatefulRedisPubSubConnection.class,
+            RedisPubSubReactiveCommands.class,
             LettuceClientConfiguration.class,
             RedisAsyncCommands.class,
             RedisReactiveCommands.class,

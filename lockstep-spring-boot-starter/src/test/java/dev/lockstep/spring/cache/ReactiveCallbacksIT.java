@@ -9,6 +9,7 @@ import dev.lockstep.spring.internal.connection.InterfaceProxy;
 import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -120,6 +121,27 @@ class ReactiveCallbacksIT {
                                     .isEqualTo(2);
                         }
                     });
+        }
+    }
+
+    @Test
+    void aSubscriberCanBlockWhicheverIoThreadServesItsConnection() {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            CachesIT.shop(servers).run(application -> {
+                var reactive = application.getBean(ReactiveStringRedisTemplate.class);
+                var blocking = application.getBean(StringRedisTemplate.class);
+
+                // New connections take the I/O threads in turn.
+                for (int i = 0; i < Math.max(2, Runtime.getRuntime().availableProcessors()); i++) {
+                    String channel = "news-" + i;
+                    CompletableFuture<Long> count = reactive.listenToChannel(channel)
+                            .map(message -> blocking.opsForValue().increment(channel))
+                            .next()
+                            .toFuture();
+                    await().until(() -> blocking.convertAndSend(channel, "hello") > 0);
+                    assertThat(count).succeedsWithin(TIMEOUT).isEqualTo(1L);
+                }
+            });
         }
     }
 

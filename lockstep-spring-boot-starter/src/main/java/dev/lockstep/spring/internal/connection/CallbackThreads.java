@@ -1,5 +1,7 @@
 package dev.lockstep.spring.internal.connection;
 
+import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
+import io.lettuce.core.pubsub.api.reactive.RedisPubSubReactiveCommands;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import java.util.concurrent.Executor;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -42,6 +44,20 @@ public final class CallbackThreads {
         return reply instanceof Mono<T> mono
                 ? mono.publishOn(SCHEDULER)
                 : Flux.from(reply).publishOn(SCHEDULER);
+    }
+
+    /** Returns a view of the connection that delivers the messages of reactive subscriptions on a callback thread. */
+    public static StatefulRedisPubSubConnection<?, ?> publishMessagesOn(
+            StatefulRedisPubSubConnection<?, ?> connection) {
+        Object commands = InterfaceProxy.of(RedisPubSubReactiveCommands.class, (method, arguments) -> {
+            Object result = InterfaceProxy.invokeOn(connection.reactive(), method, arguments);
+            return result instanceof Flux<?> messages ? publishOn(messages) : result;
+        });
+        return InterfaceProxy.of(
+                StatefulRedisPubSubConnection.class,
+                (method, arguments) -> method.getName().equals("reactive")
+                        ? commands
+                        : InterfaceProxy.invokeOn(connection, method, arguments));
     }
 
     private static void execute(Runnable task) {
