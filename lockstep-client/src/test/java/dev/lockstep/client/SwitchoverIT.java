@@ -2,15 +2,19 @@ package dev.lockstep.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Switchover;
 import dev.lockstep.topology.SwitchoverException;
+import dev.lockstep.topology.TopologyWatcher;
 import java.time.Duration;
+import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -55,6 +59,27 @@ class SwitchoverIT {
             assertThatThrownBy(() -> cache.switchover(at(redis.primary()).toString()))
                     .isInstanceOf(SwitchoverException.class)
                     .hasMessageContaining("is already the primary of mymaster");
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void noCallFailsIfTheSwitchoverWaitsForTheSentinels() throws Exception {
+        try (LocalDeployment redis = LocalRedis.sentinel().start();
+                Lockstep cache = Lockstep.connect(redis.uri());
+                NetworkThreads threads = NetworkThreads.start(2);
+                TopologyWatcher watcher = TopologyWatcher.open(Deployment.parse(redis.uri()), threads.resources());
+                CountingLoad load = CountingLoad.of(4, cache)) {
+            assumeTrue(
+                    String.valueOf(redis.primary().command("CLIENT", "LIST")).contains("lib-name="), "needs Redis 7.2");
+            load.awaitCalls(500);
+
+            Switchover.run(watcher, null, Set.of(Switchover.Option.WAIT_FOR_SENTINELS), step -> {}, warning -> {});
+            load.awaitCalls(500);
+
+            load.stop();
+            assertThat(load.failures()).isEmpty();
+            assertThat(load.lost()).isEmpty();
         }
     }
 

@@ -38,9 +38,9 @@ public record Switchover(
         /** Go on, with a warning, if applications could not log in or write at the new primary. */
         ACCEPT_DIFFERENCES,
         /**
-         * Keep writes paused until the sentinels name the new primary, about a second longer, and then disconnect all clients. Clients that
-         * rely on the sentinels then get no {@code READONLY} or {@code UNBLOCKED} error. Lockstep's client does not need that, and fails
-         * the interrupted writes that it cannot safely repeat. No effect on a Redis Cluster.
+         * Keep writes paused until the sentinels name the new primary, about a second longer, and then disconnect the clients that rely
+         * on them, so that these get no {@code READONLY} or {@code UNBLOCKED} error. Before Redis 7.2 this disconnects Lockstep's client
+         * too, which then fails the writes that it cannot safely repeat. No effect on a Redis Cluster.
          */
         WAIT_FOR_SENTINELS
     }

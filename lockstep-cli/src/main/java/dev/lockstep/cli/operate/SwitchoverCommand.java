@@ -69,8 +69,8 @@ public final class SwitchoverCommand implements Callable<Integer> {
             names = "--wait-for-sentinels",
             description =
                     "For applications without Lockstep's client: pause writes about 1 s longer, until the sentinels"
-                            + " name the new primary, and then disconnect all clients. They get no READONLY or UNBLOCKED"
-                            + " error.",
+                            + " name the new primary, and then disconnect them. They get no READONLY or UNBLOCKED"
+                            + " error. Before Redis 7.2, this can fail writes of Lockstep's client.",
             order = 3)
     private boolean waitForSentinels;
 

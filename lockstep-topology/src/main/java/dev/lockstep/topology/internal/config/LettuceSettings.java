@@ -16,6 +16,9 @@ import org.jspecify.annotations.Nullable;
 /** Converts a {@link Deployment} to Lettuce's URIs and client options. */
 public final class LettuceSettings {
 
+    /** The {@code lib-name} in {@code CLIENT LIST}, by which a switchover recognizes Lockstep's client. Servers have it since Redis 7.2. */
+    public static final String LIBRARY_NAME = "Lettuce(lockstep)";
+
     private LettuceSettings() {}
 
     public static RedisURI uri(
@@ -38,6 +41,8 @@ public final class LettuceSettings {
         if (!deployment.supportsHandshake() || !NewerLettuceOptions.TOLERATES_REFUSED_SETINFO) {
             built.setLibraryName("");
             built.setLibraryVersion("");
+        } else {
+            built.setLibraryName(LIBRARY_NAME);
         }
         return built;
     }

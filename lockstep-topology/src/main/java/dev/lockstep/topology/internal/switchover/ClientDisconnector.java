@@ -1,10 +1,12 @@
 package dev.lockstep.topology.internal.switchover;
 
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.config.LettuceSettings;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /** Disconnects clients from the old primary of a switchover, as a sentinel does when it demotes a server. */
@@ -46,6 +48,11 @@ final class ClientDisconnector {
         disconnect(oldPrimary, idsExceptSentinels(oldPrimary.execute("CLIENT", "LIST", "TYPE", "normal")));
     }
 
+    /** As {@link #disconnectRemaining}, while writes are paused. Spares Lockstep's client, which retries only a write that was refused. */
+    static void disconnectOtherLibraries(AdminConnection oldPrimary) {
+        disconnect(oldPrimary, idsOfOtherLibraries(oldPrimary.execute("CLIENT", "LIST", "TYPE", "normal")));
+    }
+
     private static void disconnect(AdminConnection primary, List<String> ids) {
         // Pipelined. The last reply stands for all: a refusal would be the same for each.
         for (int i = 0; i < ids.size() - 1; i++) {
@@ -57,26 +64,37 @@ final class ClientDisconnector {
     }
 
     static List<String> blockedIds(String clientList) {
-        return clientList
-                .lines()
-                .map(ClientDisconnector::parse)
-                .filter(client -> client.getOrDefault("flags", "").contains("b")
+        return ids(
+                clientList,
+                client -> client.getOrDefault("flags", "").contains("b")
                         && BLOCKING_COMMANDS.contains(client.getOrDefault("cmd", ""))
-                        && !mayBeLockstep(client))
-                .map(client -> client.getOrDefault("id", ""))
-                .toList();
+                        && !mayBeLockstep(client));
     }
 
     static List<String> idsExceptSentinels(String clientList) {
+        return ids(clientList, client -> !isSentinel(client));
+    }
+
+    static List<String> idsOfOtherLibraries(String clientList) {
+        return ids(
+                clientList,
+                client -> !isSentinel(client) && !LettuceSettings.LIBRARY_NAME.equals(client.get("lib-name")));
+    }
+
+    private static List<String> ids(String clientList, Predicate<Map<String, String>> filter) {
         return clientList
                 .lines()
                 .map(ClientDisconnector::parse)
-                .filter(client -> !client.getOrDefault("name", "").matches("sentinel-\\p{XDigit}{8}-(cmd|pubsub)"))
+                .filter(filter)
                 .map(client -> client.getOrDefault("id", ""))
                 .toList();
     }
 
-    /** Lockstep uses Lettuce and RESP3. Servers report the protocol since Redis 7.0, and the library since 7.2. */
+    private static boolean isSentinel(Map<String, String> client) {
+        return client.getOrDefault("name", "").matches("sentinel-\\p{XDigit}{8}-(cmd|pubsub)");
+    }
+
+    /** Lockstep uses RESP3, and its earlier releases call themselves Lettuce. Servers report the protocol since Redis 7.0, and the library since 7.2. */
     private static boolean mayBeLockstep(Map<String, String> client) {
         String library = client.getOrDefault("lib-name", "");
         return !"2".equals(client.get("resp")) && (library.isEmpty() || library.startsWith("Lettuce"));

@@ -307,7 +307,7 @@ final class Handover {
         try {
             if (context.waitsForSentinels()) {
                 awaitSentinels(newPrimary);
-                ClientDisconnector.disconnectRemaining(oldPrimary);
+                ClientDisconnector.disconnectOtherLibraries(oldPrimary);
             } else {
                 ClientDisconnector.disconnectBlocked(oldPrimary);
             }

@@ -20,6 +20,16 @@ class ClientDisconnectorTest {
     }
 
     @Test
+    void lockstepIsSparedOnlyIfTheServerNamesIt() {
+        assertThat(ClientDisconnector.idsOfOtherLibraries("""
+                id=1 name= lib-name=Lettuce
+                id=2 name=shop lib-name=Lettuce(lockstep)
+                id=3 name=sentinel-0a1b2c3d-cmd lib-name=
+                id=4 name= resp=3
+                """)).containsExactly("1", "4");
+    }
+
+    @Test
     void sentinelsKeepTheirConnections() {
         assertThat(ClientDisconnector.idsExceptSentinels("""
                 id=1 name= flags=N cmd=set
