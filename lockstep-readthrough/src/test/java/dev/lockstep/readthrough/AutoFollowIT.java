@@ -238,6 +238,23 @@ class AutoFollowIT {
     }
 
     @Test
+    void thePlanOfALoaderThatWritesWarnsThatTheWriteIsRepeated() throws SQLException {
+        ReadThrough<Integer, String> paid = pod.caches.cache(
+                "paid",
+                (connection, id) -> {
+                    try (var update = connection.prepareStatement("update category set name = name where id = 0")) {
+                        return "changed " + update.executeUpdate();
+                    }
+                },
+                SHORT);
+
+        await().atMost(PATIENCE)
+                .until(() -> !paid.get(1).isEmpty() && !paid.plans().isEmpty());
+
+        assertThat(paid.plans().get("")).contains("writes to the database", "repeats the write", "database=none");
+    }
+
+    @Test
     void whatCannotBeFollowedLivesAtMostTheBoundAndThePlanSaysWhy() throws SQLException {
         ReadThrough<Integer, String> prices = learned(pod.cache("prices", PRICE, SHORT));
         ReadThrough<Integer, String> words =

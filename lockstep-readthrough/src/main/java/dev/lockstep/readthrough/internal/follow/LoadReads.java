@@ -75,7 +75,12 @@ final class LoadReads {
     private void add(Execution execution, String subject) {
         Query query = execution.query();
         String function = tokens.schema().storedFunctionIn(query);
-        if (query.problem() != null || function != null) {
+        if (Query.WRITES.equals(query.problem())) {
+            report(subject + Query.WRITES
+                    + ". Lockstep runs the loader more often than an ordinary cache would, and each"
+                    + " run repeats the write. If that does harm, as for a payment, use an ordinary cache: with Spring, set"
+                    + " lockstep.cache.NAME.database=none");
+        } else if (query.problem() != null || function != null) {
             report(subject + (function == null ? query.problem() : "calls " + function + "()") + SEE_RULES);
         }
         for (Query.TableRead read : query.reads()) {

@@ -18,6 +18,9 @@ public record Query(
         Set<String> callableNames,
         @Nullable String problem) {
 
+    /** The problem of a statement that changes rows. */
+    public static final String WRITES = "writes to the database";
+
     /**
      * One mention of a table.
      *

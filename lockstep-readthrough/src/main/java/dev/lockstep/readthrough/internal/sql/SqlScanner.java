@@ -22,6 +22,7 @@ public final class SqlScanner {
 
     private static final Set<String> SET_OPERATORS = Set.of("union", "intersect", "except");
     private static final Set<String> SESSION_COMMANDS = Set.of("set", "use");
+    private static final Set<String> WRITE_COMMANDS = Set.of("insert", "update", "delete", "merge", "replace");
 
     private final boolean isMysql;
     private final List<TableRead> reads = new ArrayList<>();
@@ -71,7 +72,7 @@ public final class SqlScanner {
 
     private static void requireQuery(List<Token> tokens) throws UnsupportedSqlException {
         if (!isQuery(tokens)) {
-            throw new UnsupportedSqlException("is not a SELECT");
+            throw new UnsupportedSqlException(at(tokens, 0).isAny(WRITE_COMMANDS) ? Query.WRITES : "is not a SELECT");
         }
     }
 

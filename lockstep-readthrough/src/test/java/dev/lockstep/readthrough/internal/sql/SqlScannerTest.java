@@ -114,10 +114,10 @@ class SqlScannerTest {
             both -> select * from a for update skip locked -> LOCKED
             both -> select * into b from a -> INTO
             both -> select next value for s -> sequence
-            both -> update a set x = 1 -> not a SELECT
+            both -> update a set x = 1 -> writes
             both -> set x = (select 1 from a) -> not a SELECT
-            both -> with t as (delete from a returning *) select * from t -> not a SELECT
-            both -> with t as (select 1) delete from a -> not a SELECT
+            both -> with t as (delete from a returning *) select * from t -> writes
+            both -> with t as (select 1) delete from a -> writes
             both -> with t select 1 -> WITH
             both -> set statement x = 1 for select 1 from a -> not a SELECT
             both -> select * from a left join b join c on b.x = c.x and y = 1 on a.id = b.id -> unsupported FROM clause

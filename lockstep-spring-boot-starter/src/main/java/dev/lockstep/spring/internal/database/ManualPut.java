@@ -25,7 +25,8 @@ record ManualPut(CacheGroup group, KeyResolver resolver, Cache cache) {
                 log.warn(
                         "Cache.put on the cache '{}' evicts the key instead of storing the value. This keeps the cache"
                                 + " consistent with the database. If your code uses put to fill the cache after a miss, set"
-                                + " {}.fill-on-put=true. If the values do not come from the database, set {}.database=none",
+                                + " {}.fill-on-put=true. If the put comes from @Cacheable on a method that returns Mono or Flux, or on a"
+                                + " Kotlin suspend function, set sync = true there. If the values do not come from the database, set {}.database=none",
                         cache.getName(),
                         group.propertyPrefix(),
                         CacheNames.property("lockstep.cache", cache.getName()));
