@@ -7,6 +7,7 @@ import dev.lockstep.spring.internal.config.ClientProperties;
 import dev.lockstep.spring.internal.config.FactoryDeployment;
 import dev.lockstep.spring.internal.config.MasterReplicaNodesProperty;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
+import dev.lockstep.spring.internal.config.ReplicaFactories;
 import dev.lockstep.spring.internal.connection.KeyEventSetting;
 import dev.lockstep.spring.internal.report.IgnoredSettings;
 import dev.lockstep.topology.Deployment;
@@ -16,8 +17,8 @@ import java.time.Duration;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -84,9 +85,14 @@ final class FactoryReplacer
         if (bean.getClass() != LettuceConnectionFactory.class) {
             return bean;
         }
+        LettuceConnectionFactory original = (LettuceConnectionFactory) bean;
         LockstepConnectionFactory replacement;
         try {
-            replacement = createReplacement((LettuceConnectionFactory) bean, name);
+            Deployment deployment = deploymentOf(original, name);
+            if (ReplicaFactories.detect(beans, name, deployment)) {
+                return bean;
+            }
+            replacement = createReplacement(original, name, deployment);
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(
                     StartupFailures.withAdvice(String.valueOf(e.getMessage())), e.getCause());
@@ -97,14 +103,9 @@ final class FactoryReplacer
         return replacement;
     }
 
-    private LockstepConnectionFactory createReplacement(LettuceConnectionFactory original, String name) {
+    private Deployment deploymentOf(LettuceConnectionFactory original, String name) {
         LockstepProperties properties = beans.getBean(LockstepProperties.class);
         ClientProperties clientProperties = beans.getBean(ClientProperties.class);
-        ObjectProvider<LockstepCustomizer> customizers = beans.getBeanProvider(LockstepCustomizer.class);
-        IgnoredSettings.warnOfOptions(environment, original.getClientConfiguration(), properties, clientProperties);
-        // The view factory applies the read routing and write durability that the properties configure.
-        ViewFactory views = ViewFactory.of(
-                properties, original.getClientConfiguration().getReadFrom(), clientProperties.preferReplicas());
         // addTo() adds the addresses in spring.data.redis.masterreplica.nodes, which Spring Boot 3 does not read.
         Deployment.Builder deploymentBuilder = MasterReplicaNodesProperty.addTo(
                         FactoryDeployment.of(original, properties), environment)
@@ -118,8 +119,22 @@ final class FactoryReplacer
         if (name.equals(RedissonConfiguration.BEAN) && !environment.containsProperty("lockstep.timeout")) {
             deploymentBuilder.timeout(RedissonConfiguration.callTimeout(beans, properties.timeout()));
         }
-        customizers.orderedStream().forEach(customizer -> customizer.customize(deploymentBuilder));
-        Deployment deployment = deploymentBuilder.build();
+        customizers().forEach(customizer -> customizer.customize(deploymentBuilder));
+        return deploymentBuilder.build();
+    }
+
+    private Stream<LockstepCustomizer> customizers() {
+        return beans.getBeanProvider(LockstepCustomizer.class).orderedStream();
+    }
+
+    private LockstepConnectionFactory createReplacement(
+            LettuceConnectionFactory original, String name, Deployment deployment) {
+        LockstepProperties properties = beans.getBean(LockstepProperties.class);
+        ClientProperties clientProperties = beans.getBean(ClientProperties.class);
+        IgnoredSettings.warnOfOptions(environment, original.getClientConfiguration(), properties, clientProperties);
+        // The view factory applies the read routing and write durability that the properties configure.
+        ViewFactory views = ViewFactory.of(
+                properties, original.getClientConfiguration().getReadFrom(), clientProperties.preferReplicas());
         // A rollback is a failover that undoes data that a session has seen. Held calls are queued while there is no
         // primary.
         Lockstep.Builder builder = Lockstep.builder(deployment)
@@ -140,7 +155,7 @@ final class FactoryReplacer
         KeyEventSetting keyEventSetting = new KeyEventSetting();
         builder.listener(keyEventSetting);
         beans.getBeanProvider(LockstepListener.class).orderedStream().forEach(builder::listener);
-        customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
+        customizers().forEach(customizer -> customizer.customize(builder));
         Duration noReplicasWait = name.equals(RedissonConfiguration.BEAN)
                 ? RedissonConfiguration.callTimeout(beans, /* failoverTimeout= */ Duration.ZERO)
                 : Duration.ZERO;

@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.SslOptions;
 import io.lettuce.core.TimeoutOptions;
@@ -93,6 +94,40 @@ class FactoryReplacerIT {
                 .withInitializer(context ->
                         context.getBeanFactory().registerSingleton("finished", new LettuceConnectionFactory(server())))
                 .run(application -> assertThat(log).contains("finished: does not use Lockstep", "@Bean"));
+    }
+
+    @Test
+    void anAdditionalFactoryForAReplicaStaysOnLettuce(CapturedOutput log) {
+        try (LocalDeployment group = LocalRedis.sentinel().start()) {
+            Applications.runner()
+                    .withBean(
+                            "writer",
+                            LettuceConnectionFactory.class,
+                            () -> factoryFor(group.primary()),
+                            definition -> definition.setPrimary(true))
+                    .withBean("queue", LettuceConnectionFactory.class, () -> factoryFor(REDIS.primary()))
+                    .withBean(
+                            "reader",
+                            LettuceConnectionFactory.class,
+                            () -> factoryFor(group.replicas().get(0)))
+                    .run(application -> {
+                        var reader =
+                                new StringRedisTemplate(application.getBean("reader", LettuceConnectionFactory.class));
+                        application
+                                .getBean(StringRedisTemplate.class)
+                                .opsForValue()
+                                .set("price", "70");
+
+                        await().until(() -> "70".equals(reader.opsForValue().get("price")));
+                        assertThat(application.getBeansOfType(LockstepConnectionFactory.class))
+                                .containsOnlyKeys("writer", "queue");
+                        assertThat(log).contains("reader: does not use Lockstep. Its server is a replica");
+                    });
+        }
+    }
+
+    private static LettuceConnectionFactory factoryFor(LocalServer server) {
+        return new LettuceConnectionFactory(server.host(), server.port());
     }
 
     @Test
