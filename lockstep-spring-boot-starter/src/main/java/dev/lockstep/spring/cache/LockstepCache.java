@@ -216,15 +216,18 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
             return (T) cached.get();
         }
         byte[] redisKey = redisKeyOf(key);
+        if (context.loads().isLoadingOnCurrentThread(redisKey)) {
+            return ValueLoaders.call(key, loader); // the enclosing load stores its own value
+        }
         CacheScope scope = scope();
-        SharedLoads.LoadTicket ticket = SharedLoads.await(
-                context.loads().acquire(redisKey, this::isOwnFormat, bypassesRedis(redisKey), Thread.currentThread()));
+        SharedLoads.LoadTicket ticket =
+                SharedLoads.await(context.loads().acquire(redisKey, this::isOwnFormat, bypassesRedis(redisKey)));
         if (ticket.sharedValue() != null) {
             return (T) decodeLoaded(ticket.sharedValue());
         }
         byte[] loaded = null;
         try {
-            T value = ValueLoaders.call(key, loader);
+            T value = ticket.run(() -> ValueLoaders.call(key, loader));
             byte[] bytes = encode(value);
             Duration ttl = Expiries.ofSynchronizedLoad(this, key, value);
             CacheCommand.resultOf(fill(ticket, scope, redisKey, bytes, ttl, true));
@@ -239,6 +242,9 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     @SuppressWarnings("unchecked")
     public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
         byte[] redisKey = redisKeyOf(key);
+        if (context.loads().isLoadingOnCurrentThread(redisKey)) {
+            return loader.get();
+        }
         return retrieve(key)
                 .thenCompose(cached -> cached != null
                         ? CompletableFuture.completedFuture((T) cached.get())
@@ -255,7 +261,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
         CompletableFuture<T> loading;
         try {
-            loading = loader.get();
+            loading = ticket.run(loader);
         } catch (RuntimeException | Error e) {
             loading = CompletableFuture.failedFuture(e);
         }
@@ -296,7 +302,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     /** Gets the right to load, or another caller's value. A load without the caller's key prefix is neither cached nor shared. */
     private CompletableFuture<SharedLoads.LoadTicket> acquireTicket(Object key, byte[] redisKey) {
         return stillMapsTo(key, redisKey)
-                ? context.loads().acquire(redisKey, this::isOwnFormat, bypassesRedis(redisKey), null)
+                ? context.loads().acquire(redisKey, this::isOwnFormat, bypassesRedis(redisKey))
                 : CompletableFuture.completedFuture(context.loads().unshared(redisKey));
     }
 

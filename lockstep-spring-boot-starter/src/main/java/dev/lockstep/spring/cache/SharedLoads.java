@@ -1,12 +1,15 @@
 package dev.lockstep.spring.cache;
 
 import java.nio.ByteBuffer;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,9 +22,16 @@ final class SharedLoads {
 
     private final ConcurrentMap<ByteBuffer, LoadTicket> inFlightByKey = new ConcurrentHashMap<>();
     private final LoadClaims claims;
+    private final Duration maxWait;
 
     SharedLoads(LoadClaims claims) {
+        this(claims, Duration.ofMinutes(1));
+    }
+
+    /** @param maxWait limits the wait for another thread's load, which may itself be waiting for the caller */
+    SharedLoads(LoadClaims claims, Duration maxWait) {
         this.claims = claims;
+        this.maxWait = maxWait;
     }
 
     /** Either the value that another caller has loaded, or the duty to load it and then call {@link #complete}. */
@@ -29,16 +39,25 @@ final class SharedLoads {
 
         private final ByteBuffer key;
         private final byte[] keyBytes;
-        private final @Nullable Thread loaderThread;
         private final CompletableFuture<byte @Nullable []> result = new CompletableFuture<>();
         private byte @Nullable [] sharedValue;
         private volatile LoadClaims.@Nullable Claim claim;
         private volatile boolean superseded;
+        private volatile @Nullable Thread loaderThread;
 
-        private LoadTicket(byte[] keyBytes, @Nullable Thread loaderThread) {
+        private LoadTicket(byte[] keyBytes) {
             this.key = ByteBuffer.wrap(keyBytes);
             this.keyBytes = keyBytes;
-            this.loaderThread = loaderThread;
+        }
+
+        /** Runs the loader, during which {@link #isLoadingOnCurrentThread} is true. */
+        <T extends @Nullable Object> T run(Supplier<T> loader) {
+            loaderThread = Thread.currentThread();
+            try {
+                return loader.get();
+            } finally {
+                loaderThread = null;
+            }
         }
 
         /** The value that another caller has loaded; null if the caller has to load. */
@@ -86,31 +105,35 @@ final class SharedLoads {
      *
      * @param isValue whether bytes found at the key count as its value
      * @param localOnly whether to skip the coordination with other processes
-     * @param loaderThread the thread that will load; null if that is not known yet
      */
-    CompletableFuture<LoadTicket> acquire(
-            byte[] key, Predicate<byte[]> isValue, boolean localOnly, @Nullable Thread loaderThread) {
-        LoadTicket ticket = new LoadTicket(key, loaderThread);
+    CompletableFuture<LoadTicket> acquire(byte[] key, Predicate<byte[]> isValue, boolean localOnly) {
+        LoadTicket ticket = new LoadTicket(key);
         LoadTicket other = inFlightByKey.putIfAbsent(ticket.key, ticket);
         if (other == null) {
             return localOnly ? CompletableFuture.completedFuture(ticket) : claimAcrossProcesses(ticket, isValue);
         }
-        if (loaderThread != null && other.loaderThread == loaderThread) { // the loading thread asks for its own key
-            return CompletableFuture.completedFuture(ticket);
-        }
-        return other.result.thenApply(value -> {
-            ticket.sharedValue = value;
-            // Only the registered load learns of changes to the key, so the others must not store their values.
-            if (value == null && inFlightByKey.putIfAbsent(ticket.key, ticket) != null) {
-                ticket.superseded = true;
-            }
-            return ticket;
-        });
+        return other.result
+                .copy()
+                .completeOnTimeout(null, maxWait.toMillis(), TimeUnit.MILLISECONDS)
+                .thenApply(value -> {
+                    ticket.sharedValue = value;
+                    // Only the registered load learns of changes to the key, so the others must not store their values.
+                    if (value == null && inFlightByKey.putIfAbsent(ticket.key, ticket) != null) {
+                        ticket.superseded = true;
+                    }
+                    return ticket;
+                });
+    }
+
+    /** Whether this thread is running the key's loader, and so would wait for itself. */
+    boolean isLoadingOnCurrentThread(byte[] key) {
+        LoadTicket ticket = inFlightByKey.get(ByteBuffer.wrap(key));
+        return ticket != null && Thread.currentThread().equals(ticket.loaderThread);
     }
 
     /** A ticket for which no other caller waits. */
     LoadTicket unshared(byte[] key) {
-        return new LoadTicket(key, null);
+        return new LoadTicket(key);
     }
 
     /** Call before this process changes a key, so that later callers do not get the result of a running load. */

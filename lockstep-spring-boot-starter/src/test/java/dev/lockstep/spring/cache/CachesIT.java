@@ -1,5 +1,6 @@
 package dev.lockstep.spring.cache;
 
+import static java.util.concurrent.CompletableFuture.completedFuture;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -260,6 +261,26 @@ class CachesIT {
             assertThat(together(calls)).containsOnly("1.00");
             assertThat(pods.get(0).asked() + pods.get(1).asked()).isEqualTo(1);
         }));
+    }
+
+    @Test
+    @Timeout(30)
+    void aSynchronizedLoadCanAskForItsOwnKey() {
+        shop().run(application -> {
+            Cache prices = application.getBean(CacheManager.class).getCache("prices");
+
+            assertThat(prices.get("apple", () -> prices.get("apple", () -> "1") + ".00"))
+                    .isEqualTo("1.00");
+            assertThat(prices.retrieve(
+                                    "pear",
+                                    () -> prices.retrieve("pear", () -> completedFuture("2"))
+                                            .thenApply(inner -> inner + ".00"))
+                            .get())
+                    .isEqualTo("2.00");
+
+            assertThat(prices.get("apple", String.class)).isEqualTo("1.00");
+            assertThat(prices.get("pear", String.class)).isEqualTo("2.00");
+        });
     }
 
     @Test

@@ -10,6 +10,7 @@ import dev.lockstep.local.LinkConnection;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import java.time.Duration;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -105,8 +106,7 @@ class LoadClaimsIT {
     @Test
     void aSupersededLoadLeavesTheClaimOfItsSuccessor() {
         SharedLoads loads = new SharedLoads(claims);
-        SharedLoads.LoadTicket ticket =
-                loads.acquire(KEY, value -> true, false, null).join();
+        SharedLoads.LoadTicket ticket = loads.acquire(KEY, value -> true, false).join();
         loads.supersede(KEY);
         await().until(() -> server.calls("del") == 1);
         claimInAnotherPod();
@@ -129,8 +129,8 @@ class LoadClaimsIT {
     void afterAFailedLoadAllWaitersLoadAndOneStores() {
         SharedLoads loads = new SharedLoads(claims);
         SharedLoads.LoadTicket failing =
-                loads.acquire(KEY, value -> true, false, null).join();
-        var waiters = Stream.generate(() -> loads.acquire(KEY, value -> true, false, null))
+                loads.acquire(KEY, value -> true, false).join();
+        var waiters = Stream.generate(() -> loads.acquire(KEY, value -> true, false))
                 .limit(3)
                 .toList();
         assertThat(waiters).noneMatch(CompletableFuture::isDone);
@@ -141,6 +141,16 @@ class LoadClaimsIT {
         assertThat(waiters).filteredOn(waiter -> !waiter.join().isSuperseded()).hasSize(1);
         loads.supersede(KEY);
         assertThat(waiters).allMatch(waiter -> waiter.join().isSuperseded());
+    }
+
+    @Test
+    void aWaiterLoadsWithoutStoringIfTheLoadDoesNotEnd() {
+        SharedLoads loads = new SharedLoads(claims, Duration.ofMillis(10));
+        loads.acquire(KEY, value -> true, false).join();
+
+        assertThat(loads.acquire(KEY, value -> true, false))
+                .succeedsWithin(Duration.ofSeconds(20))
+                .matches(ticket -> ticket.sharedValue() == null && ticket.isSuperseded());
     }
 
     @Test
