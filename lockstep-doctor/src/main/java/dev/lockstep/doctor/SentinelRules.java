@@ -122,9 +122,15 @@ final class SentinelRules {
                 .collect(Collectors.joining("\n"));
     }
 
-    /** Reports only if SENTINEL CKQUORUM fails at every sentinel, since one sentinel with a quorum can run a failover. */
+    /** Reports only if SENTINEL CKQUORUM succeeds at no sentinel, since one sentinel with a quorum can run a failover. */
     private static void noQuorum(ObservedFacts facts, Reporter reporter) {
-        if (facts.sentinels().stream()
+        if (facts.electorate().answering() == 0 && facts.electorate().silent() > 0) {
+            reporter.error(
+                    Location.SENTINELS,
+                    Message.of("doctor.no-quorum.none-reachable"),
+                    Message.of("doctor.no-quorum.blocked.risk"),
+                    Message.of("doctor.no-quorum.none-reachable.fix"));
+        } else if (facts.sentinels().stream()
                 .noneMatch(sentinel -> sentinel.quorumError().isEmpty())) {
             facts.sentinels().stream()
                     .findFirst()

@@ -337,6 +337,15 @@ class RulesTest {
     }
 
     @Test
+    void the_quorum_stays_lost_when_the_last_sentinel_dies() {
+        Given given = group(info(), settings());
+        for (int i = 0; i < 3; i++) {
+            given.sentinel("", "10.0.0.1", "", "nothing listens there", 2);
+        }
+        assertThat(given.findings()).startsWith("ERROR no-quorum");
+    }
+
+    @Test
     void a_second_is_too_short_to_call_a_primary_dead() {
         for (String seconds : List.of("1", "2", "60", "61")) {
             Given given = group(info(), settings());
