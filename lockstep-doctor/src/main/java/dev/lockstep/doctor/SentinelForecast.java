@@ -32,14 +32,18 @@ final class SentinelForecast {
 
     /** Whether the shard has its new primary, while the leader of the failover still reconfigures the replicas. */
     static boolean isFinishing(ObservedFacts facts, ShardServers shard) {
+        return facts.sentinels().stream().anyMatch(sentinel -> isFinishing(sentinel, shard));
+    }
+
+    /** Whether this sentinel is that leader. Its flags still describe the former primary. */
+    static boolean isFinishing(Sentinel sentinel, ShardServers shard) {
         Server primary = shard.primary();
         return primary != null
                 && primary.node().reachable()
-                && facts.sentinels().stream()
-                        .anyMatch(sentinel -> sentinel.view().reachable()
-                                && sentinel.view().flags().contains("failover_in_progress")
-                                && sentinel.masterFields().values().containsKey("runid")
-                                && !flagsAsDown(sentinel, primary));
+                && sentinel.view().reachable()
+                && sentinel.view().flags().contains("failover_in_progress")
+                && sentinel.masterFields().values().containsKey("runid")
+                && !flagsAsDown(sentinel, primary);
     }
 
     /** An empty run ID means that the sentinel has never reached its primary, which may therefore be this server. */

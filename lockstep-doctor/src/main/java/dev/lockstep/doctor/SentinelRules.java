@@ -180,6 +180,8 @@ final class SentinelRules {
         facts.sentinels().stream()
                 .filter(sentinel ->
                         sentinel.view().reachable() && sentinel.view().flags().contains("_down"))
+                .filter(sentinel ->
+                        facts.shards().stream().noneMatch(shard -> SentinelForecast.isFinishing(sentinel, shard)))
                 .forEach(sentinel -> reporter.add(
                         rejectsRunningPrimary(facts, sentinel) ? Severity.ERROR : Severity.WARN,
                         sentinel.where(),

@@ -122,7 +122,8 @@ class SentinelForecastTest {
         assertThat(sentinels(finishing, "", flags, "runid", "of the former primary")
                         .found())
                 .isNotEmpty()
-                .allMatch(Finding::awaitsFailover);
+                .allMatch(Finding::awaitsFailover)
+                .noneMatch(finding -> finding.code().equals("sentinel-doubts"));
         assertThat(sentinels(doubting, "", flags, "runid", "r").found())
                 .isNotEmpty()
                 .noneMatch(Finding::awaitsFailover);
