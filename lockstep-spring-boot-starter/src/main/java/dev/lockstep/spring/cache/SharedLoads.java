@@ -28,7 +28,7 @@ final class SharedLoads {
         this(claims, Duration.ofMinutes(1));
     }
 
-    /** @param maxWait limits the wait for another thread's load, which may itself be waiting for the caller */
+    /** @param maxWait how long after its start a load is waited for, since it may itself be waiting for a caller */
     SharedLoads(LoadClaims claims, Duration maxWait) {
         this.claims = claims;
         this.maxWait = maxWait;
@@ -40,6 +40,9 @@ final class SharedLoads {
         private final ByteBuffer key;
         private final byte[] keyBytes;
         private final CompletableFuture<byte @Nullable []> result = new CompletableFuture<>();
+        /** What the other callers wait for: the result, or null once this load has taken too long. */
+        private final CompletableFuture<byte @Nullable []> awaited = result.copy();
+
         private byte @Nullable [] sharedValue;
         private volatile LoadClaims.@Nullable Claim claim;
         private volatile boolean superseded;
@@ -108,21 +111,27 @@ final class SharedLoads {
      */
     CompletableFuture<LoadTicket> acquire(byte[] key, Predicate<byte[]> isValue, boolean localOnly) {
         LoadTicket ticket = new LoadTicket(key);
-        LoadTicket other = inFlightByKey.putIfAbsent(ticket.key, ticket);
+        LoadTicket other = register(ticket);
         if (other == null) {
             return localOnly ? CompletableFuture.completedFuture(ticket) : claimAcrossProcesses(ticket, isValue);
         }
-        return other.result
-                .copy()
-                .completeOnTimeout(null, maxWait.toMillis(), TimeUnit.MILLISECONDS)
-                .thenApply(value -> {
-                    ticket.sharedValue = value;
-                    // Only the registered load learns of changes to the key, so the others must not store their values.
-                    if (value == null && inFlightByKey.putIfAbsent(ticket.key, ticket) != null) {
-                        ticket.superseded = true;
-                    }
-                    return ticket;
-                });
+        return other.awaited.thenApply(value -> {
+            ticket.sharedValue = value;
+            // Only the registered load learns of changes to the key, so the others must not store their values.
+            if (value == null && register(ticket) != null) {
+                ticket.superseded = true;
+            }
+            return ticket;
+        });
+    }
+
+    /** Makes this the load that other callers wait for, unless there is one, which it returns. */
+    private @Nullable LoadTicket register(LoadTicket ticket) {
+        LoadTicket other = inFlightByKey.putIfAbsent(ticket.key, ticket);
+        if (other == null) {
+            ticket.awaited.completeOnTimeout(null, maxWait.toMillis(), TimeUnit.MILLISECONDS);
+        }
+        return other;
     }
 
     /** Whether this thread is running the key's loader, and so would wait for itself. */

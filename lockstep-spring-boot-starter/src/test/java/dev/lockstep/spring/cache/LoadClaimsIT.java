@@ -151,6 +151,7 @@ class LoadClaimsIT {
         assertThat(loads.acquire(KEY, value -> true, false))
                 .succeedsWithin(Duration.ofSeconds(20))
                 .matches(ticket -> ticket.sharedValue() == null && ticket.isSuperseded());
+        assertThat(loads.acquire(KEY, value -> true, false)).isDone();
     }
 
     @Test
