@@ -23,6 +23,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
@@ -118,7 +119,9 @@ final class CacheRun {
     private final List<Semaphore> wakeUpSignals = new ArrayList<>();
     private final List<InvalidationGap> invalidationGaps = new ArrayList<>();
     private @Nullable String inconclusiveReason;
-    private volatile boolean readBurst;
+    /** A count, since the bursts of two faults may overlap. */
+    private final AtomicInteger readBursts = new AtomicInteger();
+
     private volatile boolean stopped;
 
     /** Connects the cache and warms it up, because in production a JVM is seldom new and a cache seldom empty. */
@@ -154,7 +157,9 @@ final class CacheRun {
             readers.add(reader);
             addWorker(
                     () -> {
-                        for (int left = readBurst ? DatabaseWorkload.READ_BURST_FACTOR : 1; left > 0; left--) {
+                        for (int left = readBursts.get() > 0 ? DatabaseWorkload.READ_BURST_FACTOR : 1;
+                                left > 0;
+                                left--) {
                             reader.read(workload.rowsToRead());
                         }
                     },
@@ -171,7 +176,7 @@ final class CacheRun {
             writers.add(writer);
             addWorker(
                     () -> {
-                        if (!readBurst) {
+                        if (readBursts.get() == 0) {
                             writer.write();
                         }
                     },
@@ -273,7 +278,7 @@ final class CacheRun {
 
     /** Starts or ends a read burst, in which this pod reads more often and does not write. */
     void setReadBurst(boolean enabled) {
-        readBurst = enabled;
+        readBursts.addAndGet(enabled ? 1 : -1);
     }
 
     Status status() throws Exception {

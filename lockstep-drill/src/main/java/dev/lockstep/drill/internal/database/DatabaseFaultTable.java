@@ -73,9 +73,7 @@ public final class DatabaseFaultTable {
                         Target.POD,
                         (context, pod) -> cut(List.of(context.database().route(pod))));
             case WAITING_REPLICA ->
-                databaseRow(
-                        "database commits blocked waiting for a replica",
-                        context -> context.database().holdCommitsBriefly());
+                databaseRow("database commits blocked waiting for a replica", DatabaseFaultTable::holdCommits);
             case KILL_FOLLOWER ->
                 new Row("killed while reading the database's change log", Target.POD, (context, pod) -> {
                     context.pods().killFollower();
@@ -100,6 +98,17 @@ public final class DatabaseFaultTable {
             context.pods().wakeWorkers();
             return () -> {};
         });
+    }
+
+    /** Only one pod writes, since blocked writers take all connections of their pool. The other can thus load the old rows. */
+    private static void holdCommits(Context context) {
+        int writingPod = 1;
+        context.pods().setReadBurstExcept(writingPod, true);
+        try {
+            context.database().holdCommitsBriefly();
+        } finally {
+            context.pods().setReadBurstExcept(writingPod, false);
+        }
     }
 
     private static Runnable cut(List<DatabaseRoute> routes) {

@@ -74,7 +74,7 @@ final class DatabaseWorkload {
                 "as a baseline, the write workload also runs without a cache; all writers retry failed transactions",
                 READS_PER_SECOND + " reads per second per reader; 1 in 20 reads fetches up to " + BULK_READ_ROWS
                         + " rows at once",
-                "while one application process is partitioned from Redis, the other process stops writing, and"
+                "while one application process is partitioned from Redis or its commits wait for a replica, the other process stops writing, and"
                         + " raises its read rate by a factor of " + READ_BURST_FACTOR + "",
                 "each writer runs " + TRANSACTIONS_PER_SECOND
                         + " transaction per second and keeps it open for up to 8 ms, or up to 150 ms in 5% of cases;"
