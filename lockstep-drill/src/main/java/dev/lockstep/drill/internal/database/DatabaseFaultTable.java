@@ -100,14 +100,23 @@ public final class DatabaseFaultTable {
         });
     }
 
-    /** Only one pod writes, since blocked writers take all connections of their pool. The other can thus load the old rows. */
+    /**
+     * Pod 2 only reads, since blocked writers take all connections of their pool. After the hold, pod 1 stops writing too, so that no later
+     * commit replaces an old value before it has outlived the bound.
+     */
     private static void holdCommits(Context context) {
-        int writingPod = 1;
-        context.pods().setReadBurstExcept(writingPod, true);
-        try {
+        Pods pods = context.pods();
+        pods.duringReadBurstExcept(1, () -> {
             context.database().holdCommitsBriefly();
-        } finally {
-            context.pods().setReadBurstExcept(writingPod, false);
+            pods.duringReadBurstExcept(2, DatabaseFaultTable::outlastBound);
+        });
+    }
+
+    private static void outlastBound() {
+        try {
+            Thread.sleep(LogFollowingAdapter.STALENESS_BOUND.plusMillis(500).toMillis());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         }
     }
 

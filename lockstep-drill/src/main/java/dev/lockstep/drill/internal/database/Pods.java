@@ -105,6 +105,15 @@ final class Pods implements AutoCloseable {
         }
     }
 
+    void duringReadBurstExcept(int pod, Runnable action) {
+        setReadBurstExcept(pod, true);
+        try {
+            action.run();
+        } finally {
+            setReadBurstExcept(pod, false);
+        }
+    }
+
     /** Ends the readers and writers, reads each row once more, and fetches all records. */
     void finish() throws InterruptedException {
         await(executeOnAll(CacheProgram::stopAndDrain));
