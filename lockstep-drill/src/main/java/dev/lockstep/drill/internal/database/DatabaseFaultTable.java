@@ -1,6 +1,7 @@
 package dev.lockstep.drill.internal.database;
 
 import dev.lockstep.drill.DatabaseFault;
+import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.localdatabase.DatabaseRoute;
 import java.util.List;
@@ -108,16 +109,8 @@ public final class DatabaseFaultTable {
         Pods pods = context.pods();
         pods.duringReadBurstExcept(1, () -> {
             context.database().holdCommitsBriefly();
-            pods.duringReadBurstExcept(2, DatabaseFaultTable::outlastBound);
+            pods.duringReadBurstExcept(2, () -> Waiter.sleep(LogFollowingAdapter.STALENESS_BOUND.plusMillis(500)));
         });
-    }
-
-    private static void outlastBound() {
-        try {
-            Thread.sleep(LogFollowingAdapter.STALENESS_BOUND.plusMillis(500).toMillis());
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        }
     }
 
     private static Runnable cut(List<DatabaseRoute> routes) {

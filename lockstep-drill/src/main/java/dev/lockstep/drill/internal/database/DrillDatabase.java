@@ -3,6 +3,7 @@ package dev.lockstep.drill.internal.database;
 import dev.lockstep.drill.DatabaseFault;
 import dev.lockstep.drill.DatabaseSetup;
 import dev.lockstep.drill.PodFault;
+import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.localdatabase.DatabasePair;
 import dev.lockstep.localdatabase.DatabaseRoute;
 import dev.lockstep.readthrough.CachedDatabase;
@@ -22,7 +23,6 @@ import java.util.Map;
 import java.util.ServiceLoader;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -178,9 +178,7 @@ final class DrillDatabase implements AutoCloseable {
     void holdCommitsBriefly() {
         pair.primary().holdCommits(true);
         try {
-            TimeUnit.NANOSECONDS.sleep(COMMIT_HOLD_DURATION.toNanos());
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
+            Waiter.sleep(COMMIT_HOLD_DURATION);
         } finally {
             pair.primary().holdCommits(false);
         }
@@ -230,9 +228,7 @@ final class DrillDatabase implements AutoCloseable {
         stale.forEach(DatabaseRoute::stay);
         try {
             pair.switchOver();
-            TimeUnit.NANOSECONDS.sleep(STALE_ADDRESS_DURATION.toNanos());
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
+            Waiter.sleep(STALE_ADDRESS_DURATION);
         } finally {
             stale.forEach(DatabaseRoute::follow);
             staleAddresses.add(new PodFault(DatabaseFault.STALE_ADDRESS, pod, startNanos, nanoClock.getAsLong()));

@@ -46,6 +46,15 @@ public record Waiter(LongSupplier nanoClock) {
         }
     }
 
+    /** Returns early if the thread is interrupted, and keeps its interrupt flag. */
+    public static void sleep(Duration duration) {
+        try {
+            Thread.sleep(duration.toMillis());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
     private static boolean evaluate(BooleanSupplier condition) {
         try {
             return condition.getAsBoolean();
