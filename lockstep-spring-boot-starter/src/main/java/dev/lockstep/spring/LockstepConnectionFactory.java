@@ -443,7 +443,7 @@ public class LockstepConnectionFactory extends FactorySettings {
                             "Cannot open a Pub/Sub connection: no Redis primary has been" + " discovered yet");
                 }
                 StatefulRedisPubSubConnection<?, ?> pubSub = lockstep.pubSub(codec);
-                return codec instanceof ByteArrayCodec ? pubSub : CallbackThreads.publishMessagesOn(pubSub);
+                return codec instanceof ByteArrayCodec ? pubSub : CallbackThreads.wrapPubSub(pubSub);
             }
             if (type.isAssignableFrom(StatefulRedisConnection.class)) {
                 return blockingConnection;

@@ -227,7 +227,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
         byte[] loaded = null;
         try {
-            T value = ticket.run(() -> ValueLoaders.call(key, loader));
+            T value = ticket.runLoader(() -> ValueLoaders.call(key, loader));
             byte[] bytes = encode(value);
             Duration ttl = Expiries.ofSynchronizedLoad(this, key, value);
             CacheCommand.resultOf(fill(ticket, scope, redisKey, bytes, ttl, true));
@@ -261,7 +261,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         }
         CompletableFuture<T> loading;
         try {
-            loading = ticket.run(loader);
+            loading = ticket.runLoader(loader);
         } catch (RuntimeException | Error e) {
             loading = CompletableFuture.failedFuture(e);
         }

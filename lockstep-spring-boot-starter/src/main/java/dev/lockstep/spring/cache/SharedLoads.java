@@ -41,7 +41,7 @@ final class SharedLoads {
         private final byte[] keyBytes;
         private final CompletableFuture<byte @Nullable []> result = new CompletableFuture<>();
         /** What the other callers wait for: the result, or null once this load has taken too long. */
-        private final CompletableFuture<byte @Nullable []> awaited = result.copy();
+        private final CompletableFuture<byte @Nullable []> resultOrTimeout = result.copy();
 
         private byte @Nullable [] sharedValue;
         private volatile LoadClaims.@Nullable Claim claim;
@@ -54,7 +54,7 @@ final class SharedLoads {
         }
 
         /** Runs the loader, during which {@link #isLoadingOnCurrentThread} is true. */
-        <T extends @Nullable Object> T run(Supplier<T> loader) {
+        <T extends @Nullable Object> T runLoader(Supplier<T> loader) {
             loaderThread = Thread.currentThread();
             try {
                 return loader.get();
@@ -115,7 +115,7 @@ final class SharedLoads {
         if (other == null) {
             return localOnly ? CompletableFuture.completedFuture(ticket) : claimAcrossProcesses(ticket, isValue);
         }
-        return other.awaited.thenApply(value -> {
+        return other.resultOrTimeout.thenApply(value -> {
             ticket.sharedValue = value;
             // Only the registered load learns of changes to the key, so the others must not store their values.
             if (value == null && register(ticket) != null) {
@@ -129,7 +129,7 @@ final class SharedLoads {
     private @Nullable LoadTicket register(LoadTicket ticket) {
         LoadTicket other = inFlightByKey.putIfAbsent(ticket.key, ticket);
         if (other == null) {
-            ticket.awaited.completeOnTimeout(null, maxWait.toMillis(), TimeUnit.MILLISECONDS);
+            ticket.resultOrTimeout.completeOnTimeout(null, maxWait.toMillis(), TimeUnit.MILLISECONDS);
         }
         return other;
     }

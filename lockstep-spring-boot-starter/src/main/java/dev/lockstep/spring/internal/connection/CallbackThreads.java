@@ -47,8 +47,7 @@ public final class CallbackThreads {
     }
 
     /** Returns a view of the connection that delivers the messages of reactive subscriptions on a callback thread. */
-    public static StatefulRedisPubSubConnection<?, ?> publishMessagesOn(
-            StatefulRedisPubSubConnection<?, ?> connection) {
+    public static StatefulRedisPubSubConnection<?, ?> wrapPubSub(StatefulRedisPubSubConnection<?, ?> connection) {
         Object commands = InterfaceProxy.of(RedisPubSubReactiveCommands.class, (method, arguments) -> {
             Object result = InterfaceProxy.invokeOn(connection.reactive(), method, arguments);
             return result instanceof Flux<?> messages ? publishOn(messages) : result;
