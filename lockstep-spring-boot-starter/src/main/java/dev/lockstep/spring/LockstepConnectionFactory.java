@@ -284,7 +284,8 @@ public class LockstepConnectionFactory extends FactorySettings {
             boolean blocking) {
         ReactiveCrossSlotFallback crossSlotFallback =
                 new ReactiveCrossSlotFallback(() -> clusterFactory().getReactiveClusterConnection());
-        return new ReactiveCalls(connections, crossSlotFallback, blocking).connection();
+        return new ReactiveCalls(connections, crossSlotFallback, new CallbackThreads(), lockstep::topology, blocking)
+                .connection();
     }
 
     /** Returns the original factory's Lettuce client, for libraries that need it. Connections opened with it bypass Lockstep. */

@@ -50,7 +50,7 @@ final class NearValues implements AutoCloseable {
     /** As {@link #read}, without waiting. */
     CompletionStage<@Nullable NearValue> readAsync(byte[] key) {
         misses.increment();
-        return nearCache.getAsync(key).thenApplyAsync(value -> value, CallbackThreads.EXECUTOR);
+        return nearCache.getAsync(key).thenApplyAsync(value -> value, CallbackThreads.SHARED.next()::schedule);
     }
 
     /** Whether the value just read may be returned: a replica may lack what the session has seen elsewhere. */

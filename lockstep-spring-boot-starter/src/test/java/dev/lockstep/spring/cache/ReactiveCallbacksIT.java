@@ -14,6 +14,7 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.cache.annotation.CacheEvict;
 import org.springframework.cache.annotation.Cacheable;
 import org.springframework.context.annotation.Bean;
@@ -145,9 +146,11 @@ class ReactiveCallbacksIT {
         }
     }
 
-    @Test
-    void repliesKeepTheirOrder() {
-        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void repliesKeepTheirOrder(boolean isCluster) {
+        try (LocalDeployment servers =
+                (isCluster ? LocalRedis.cluster().shards(2).replicas(0) : LocalRedis.standalone()).start()) {
             CachesIT.shop(servers).run(application -> {
                 var values =
                         application.getBean(ReactiveStringRedisTemplate.class).opsForValue();

@@ -3,31 +3,40 @@ package dev.lockstep.spring.internal.connection;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.lettuce.core.pubsub.api.reactive.RedisPubSubReactiveCommands;
 import io.netty.util.concurrent.FastThreadLocalThread;
-import java.util.concurrent.Executor;
+import java.util.List;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.stream.Stream;
 import org.reactivestreams.Publisher;
+import org.reactivestreams.Subscription;
+import reactor.core.CoreSubscriber;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.publisher.Operators;
 import reactor.core.scheduler.Scheduler;
 import reactor.core.scheduler.Schedulers;
+import reactor.util.context.Context;
 
 /**
- * Moves the callbacks of reactive commands off the client's I/O threads.
+ * A group of threads that take the callbacks of reactive commands off the client's I/O threads.
  *
  * <p>Spring Data Redis has separate connections for its blocking and its reactive API, so a reactive callback can make a blocking call.
  * {@code @Cacheable} relies on that to store the value of a {@code Mono}. Lockstep serves both APIs with one connection, whose I/O thread
- * must stay free to read the reply. Each I/O thread has one callback thread, which keeps replies in order.
+ * must stay free to read the reply.
  */
 public final class CallbackThreads {
 
-    /** Runs a task at once, unless it is submitted by an I/O thread. */
-    public static final Executor EXECUTOR = CallbackThreads::execute;
+    /** For callbacks that need no order relative to commands: Pub/Sub messages and near cache loads. */
+    public static final CallbackThreads SHARED = new CallbackThreads();
 
     private static final long IDLE_SECONDS = 5;
-    private static final Scheduler SCHEDULER = Schedulers.fromExecutor(EXECUTOR);
-    private static final ThreadLocal<Executor> BY_IO_THREAD = ThreadLocal.withInitial(CallbackThreads::newExecutor);
+
+    private final List<Scheduler> threads = Stream.generate(CallbackThreads::newThread)
+            .limit(Math.max(2, Runtime.getRuntime().availableProcessors()))
+            .toList();
+    private final AtomicInteger turn = new AtomicInteger();
 
     /** Counts as an event loop, since it serves many callers. Unlike Reactor's threads and like Lettuce's, it tolerates {@code block()}. */
     private static final class CallbackThread extends FastThreadLocalThread {
@@ -37,20 +46,37 @@ public final class CallbackThreads {
         }
     }
 
-    private CallbackThreads() {}
+    /** Returns the same thread for the same index, which may be any number. */
+    public Scheduler get(int index) {
+        return threads.get(Math.floorMod(index, threads.size()));
+    }
 
-    /** Returns a {@code Mono} for a {@code Mono}, and else a {@code Flux}. */
-    public static <T> Publisher<T> publishOn(Publisher<T> reply) {
-        return reply instanceof Mono<T> mono
-                ? mono.publishOn(SCHEDULER)
-                : Flux.from(reply).publishOn(SCHEDULER);
+    /** Returns the threads in turn. */
+    public Scheduler next() {
+        return get(turn.getAndIncrement());
+    }
+
+    /**
+     * Delivers signals on the thread in the order of their arrival, also relative to other publishers on that thread. Returns a
+     * {@code Mono} for a {@code Mono}, and else a {@code Flux}.
+     */
+    public static <T> Publisher<T> publishOn(Publisher<T> reply, Scheduler thread) {
+        if (reply instanceof Mono<T> mono) {
+            return mono.publishOn(thread);
+        }
+        // Flux.publishOn schedules its drain at the first request, from where it could overtake earlier replies.
+        return Flux.from(reply)
+                .hide() // a fused subscriber would poll the source
+                .transform(Operators.<T, T>lift((source, actual) -> new SchedulingSubscriber<>(actual, thread)))
+                .onBackpressureBuffer(); // schedules a whole reply at once
     }
 
     /** Returns a view of the connection that delivers the messages of reactive subscriptions on a callback thread. */
     public static StatefulRedisPubSubConnection<?, ?> wrapPubSub(StatefulRedisPubSubConnection<?, ?> connection) {
+        Scheduler thread = SHARED.next();
         Object commands = InterfaceProxy.of(RedisPubSubReactiveCommands.class, (method, arguments) -> {
             Object result = InterfaceProxy.invokeOn(connection.reactive(), method, arguments);
-            return result instanceof Flux<?> messages ? publishOn(messages) : result;
+            return result instanceof Flux<?> messages ? publishOn(messages, thread) : result;
         });
         return InterfaceProxy.of(
                 StatefulRedisPubSubConnection.class,
@@ -59,22 +85,40 @@ public final class CallbackThreads {
                         : InterfaceProxy.invokeOn(connection, method, arguments));
     }
 
-    private static void execute(Runnable task) {
-        Thread current = Thread.currentThread();
-        if (current instanceof FastThreadLocalThread
-                && !(current instanceof CallbackThread)
-                && !Schedulers.isInNonBlockingThread()) {
-            BY_IO_THREAD.get().execute(task);
-        } else {
-            task.run();
-        }
-    }
-
-    /** Needs no shutdown, since its thread ends when idle. So it also delivers the failures of a client that is closing. */
-    private static Executor newExecutor() {
+    /** Needs no shutdown, since the thread ends when idle. So it also delivers the failures of a client that is closing. */
+    private static Scheduler newThread() {
         ThreadPoolExecutor executor = new ThreadPoolExecutor(
                 1, 1, IDLE_SECONDS, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), CallbackThread::new);
         executor.allowCoreThreadTimeOut(true);
-        return executor;
+        return Schedulers.fromExecutor(executor);
+    }
+
+    private record SchedulingSubscriber<T>(CoreSubscriber<? super T> actual, Scheduler thread)
+            implements CoreSubscriber<T> {
+
+        @Override
+        public Context currentContext() {
+            return actual.currentContext();
+        }
+
+        @Override
+        public void onSubscribe(Subscription subscription) {
+            actual.onSubscribe(subscription);
+        }
+
+        @Override
+        public void onNext(T value) {
+            thread.schedule(() -> actual.onNext(value));
+        }
+
+        @Override
+        public void onError(Throwable failure) {
+            thread.schedule(() -> actual.onError(failure));
+        }
+
+        @Override
+        public void onComplete() {
+            thread.schedule(actual::onComplete);
+        }
     }
 }

@@ -5,16 +5,21 @@ import dev.lockstep.spring.internal.connection.CallbackThreads;
 import dev.lockstep.spring.internal.connection.ExceptionTranslation;
 import dev.lockstep.spring.internal.connection.InterfaceProxy;
 import dev.lockstep.spring.internal.connection.ReactiveCrossSlotFallback;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.Topology;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
+import io.lettuce.core.cluster.SlotHash;
 import java.lang.reflect.Method;
 import java.nio.ByteBuffer;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.springframework.dao.DataAccessException;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
 import reactor.util.context.ContextView;
 
 /**
@@ -27,6 +32,8 @@ import reactor.util.context.ContextView;
 public record ReactiveCalls(
         Function<@Nullable RequestSession, StatefulRedisConnection<ByteBuffer, ByteBuffer>> connections,
         ReactiveCrossSlotFallback crossSlotFallback,
+        CallbackThreads callbackThreads,
+        Supplier<Topology> topology,
         boolean blocking) {
     /* Spring Data's reactive connection cannot be subclassed, so this proxies the Lettuce connection below it. */
 
@@ -59,8 +66,10 @@ public record ReactiveCalls(
         RequestSession request = contextSession != null ? contextSession : RequestSession.current();
         Publisher<?> reply;
         try {
-            reply = CallbackThreads.publishOn((Publisher<?>)
-                    InterfaceProxy.invokeOn(connections.apply(request).reactive(), method, arguments));
+            reply = CallbackThreads.publishOn(
+                    (Publisher<?>)
+                            InterfaceProxy.invokeOn(connections.apply(request).reactive(), method, arguments),
+                    callbackThread(arguments));
         } catch (RuntimeException | Error e) {
             throw e;
         } catch (Throwable e) {
@@ -71,6 +80,32 @@ public record ReactiveCalls(
         return contextSession != null || request == null || blocking ? reply : request.trackPending(reply);
     }
 
+    /**
+     * Chooses one thread per shard, which keeps its replies in order. The thread that emits a reply cannot decide this: Lettuce emits a
+     * quick reply on the subscriber's thread.
+     */
+    private Scheduler callbackThread(@Nullable Object @Nullable [] arguments) {
+        if (blocking) {
+            return callbackThreads.next(); // each has its own connection
+        }
+        Topology current = topology.get();
+        ByteBuffer key = current.shards().size() > 1 ? firstKey(arguments) : null;
+        Shard shard = key == null ? null : current.shardOf(SlotHash.getSlot(key.duplicate()));
+        return callbackThreads.get(shard == null ? 0 : current.shards().indexOf(shard));
+    }
+
+    private static @Nullable ByteBuffer firstKey(@Nullable Object @Nullable [] arguments) {
+        for (int i = 0; arguments != null && i < arguments.length; i++) {
+            if (arguments[i] instanceof ByteBuffer key) {
+                return key;
+            }
+            if (arguments[i] instanceof Object[] keys && keys.length > 0 && keys[0] instanceof ByteBuffer key) {
+                return key;
+            }
+        }
+        return null;
+    }
+
     @SuppressWarnings("unchecked") // a fallback has the type of the reply
     private <T> Publisher<T> recover(Throwable failure, Method method, @Nullable Object @Nullable [] arguments) {
         if (blocking && method.getName().startsWith("xread") && BlockingStreamReads.isOutage(failure)) {
@@ -78,7 +113,7 @@ public record ReactiveCalls(
         }
         Publisher<?> fallback = crossSlotFallback.fallbackFor(failure, method, arguments);
         if (fallback != null) {
-            return CallbackThreads.publishOn((Publisher<T>) fallback);
+            return CallbackThreads.publishOn((Publisher<T>) fallback, callbackThread(arguments));
         }
         DataAccessException translated = ExceptionTranslation.translate(failure);
         return Flux.error(translated != null ? translated : failure);
