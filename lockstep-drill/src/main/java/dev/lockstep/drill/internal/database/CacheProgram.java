@@ -106,9 +106,13 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
         runs.forEach(CacheRun::wakeWorkers);
     }
 
-    /** Starts or ends a read burst, in which this pod reads more often and does not write. */
-    void setReadBurst(boolean enabled) {
-        runs.forEach(run -> run.setReadBurst(enabled));
+    /** See {@link CacheRun#startReadBurst}. */
+    void startReadBurst() {
+        runs.forEach(CacheRun::startReadBurst);
+    }
+
+    void endReadBurst() {
+        runs.forEach(CacheRun::endReadBurst);
     }
 
     /** Stops the readers and writers, and waits for their pending work. */

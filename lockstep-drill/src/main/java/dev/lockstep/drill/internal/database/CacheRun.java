@@ -276,9 +276,13 @@ final class CacheRun {
         wakeUpSignals.forEach(wakeUp -> wakeUp.release(RecoveryChecker.REQUIRED_TRANSACTIONS + 1));
     }
 
-    /** Starts or ends a read burst, in which this pod reads more often and does not write. */
-    void setReadBurst(boolean enabled) {
-        readBursts.addAndGet(enabled ? 1 : -1);
+    /** Makes this pod read more often and not write, until each burst has ended. */
+    void startReadBurst() {
+        readBursts.incrementAndGet();
+    }
+
+    void endReadBurst() {
+        readBursts.decrementAndGet();
     }
 
     Status status() throws Exception {

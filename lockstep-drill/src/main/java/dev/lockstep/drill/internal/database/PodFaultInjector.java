@@ -59,7 +59,7 @@ final class PodFaultInjector implements AutoCloseable {
             return nowNanos >= step.atNanos();
         }
         if (readBurstStartNanos == null && nowNanos >= step.atNanos() - DatabasePlan.READ_BURST_LEAD_NANOS) {
-            context.pods().setReadBurstExcept(step.pod(), true);
+            context.pods().startReadBurstExcept(step.pod());
             readBurstStartNanos = nowNanos;
         }
         return readBurstStartNanos != null && nowNanos >= readBurstStartNanos + DatabasePlan.READ_BURST_LEAD_NANOS;
@@ -81,7 +81,7 @@ final class PodFaultInjector implements AutoCloseable {
         activeFault = null;
         if (active != null) {
             if (readBurstStartNanos != null) {
-                context.pods().setReadBurstExcept(active.step().pod(), false);
+                context.pods().endReadBurstExcept(active.step().pod());
                 readBurstStartNanos = null;
             }
             active.heal().run();

@@ -96,21 +96,29 @@ final class Pods implements AutoCloseable {
         var _ = executeOnAll(CacheProgram::wakeWorkers);
     }
 
-    /** Starts or ends a read burst (more reads, no writes) in all pods but the given one. Does not wait. */
-    void setReadBurstExcept(int pod, boolean enabled) {
+    /** Starts a read burst (more reads, no writes) in all pods but the given one. Does not wait. */
+    void startReadBurstExcept(int pod) {
+        executeExcept(pod, CacheProgram::startReadBurst);
+    }
+
+    void endReadBurstExcept(int pod) {
+        executeExcept(pod, CacheProgram::endReadBurst);
+    }
+
+    private void executeExcept(int pod, PodMain.Command<CacheProgram> command) {
         for (Pod<CacheProgram, Status> other : pods) {
             if (other.number() != pod) {
-                var _ = other.execute(program -> program.setReadBurst(enabled));
+                var _ = other.execute(command);
             }
         }
     }
 
     void duringReadBurstExcept(int pod, Runnable action) {
-        setReadBurstExcept(pod, true);
+        startReadBurstExcept(pod);
         try {
             action.run();
         } finally {
-            setReadBurstExcept(pod, false);
+            endReadBurstExcept(pod);
         }
     }
 

@@ -75,8 +75,8 @@ final class LoadReads {
     private void add(Execution execution, String subject) {
         Query query = execution.query();
         String function = tokens.schema().storedFunctionIn(query);
-        if (Query.WRITES.equals(query.problem())) {
-            report(subject + Query.WRITES
+        if (Query.WRITE_PROBLEM.equals(query.problem())) {
+            report(subject + Query.WRITE_PROBLEM
                     + ". Lockstep runs the loader more often than an ordinary cache would, and each"
                     + " run repeats the write. If that does harm, as for a payment, use an ordinary cache: with Spring, set"
                     + " lockstep.cache.NAME.database=none");

@@ -19,7 +19,7 @@ public record Query(
         @Nullable String problem) {
 
     /** The problem of a statement that changes rows. */
-    public static final String WRITES = "writes to the database";
+    public static final String WRITE_PROBLEM = "writes to the database";
 
     /**
      * One mention of a table.

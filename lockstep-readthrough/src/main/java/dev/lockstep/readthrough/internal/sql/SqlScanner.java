@@ -72,7 +72,8 @@ public final class SqlScanner {
 
     private static void requireQuery(List<Token> tokens) throws UnsupportedSqlException {
         if (!isQuery(tokens)) {
-            throw new UnsupportedSqlException(at(tokens, 0).isAny(WRITE_COMMANDS) ? Query.WRITES : "is not a SELECT");
+            throw new UnsupportedSqlException(
+                    at(tokens, 0).isAny(WRITE_COMMANDS) ? Query.WRITE_PROBLEM : "is not a SELECT");
         }
     }
 

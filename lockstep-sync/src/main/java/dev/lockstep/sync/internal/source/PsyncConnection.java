@@ -212,7 +212,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     private void leaveDetached() {
         owner.nodes().avoid(node);
-        onClosed(Message.of("sync.psync.detached", node));
+        close(Message.of("sync.psync.detached", node));
     }
 
     /** Returns whether it has ended the connection, because the snapshot must come from another node. */
@@ -315,7 +315,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (serverInfo != null
                 && serverInfo.role() == Role.REPLICA
                 && !replicationId.equals(serverInfo.position().replicationId())) {
-            onClosed(Message.of("sync.psync.id-changed"));
+            close(Message.of("sync.psync.id-changed"));
             return;
         }
         if (leaveIfKeysMayDiffer()) {
@@ -382,7 +382,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (serverInfo != null
                 && !replicationId.isEmpty()
                 && !replicationId.equals(serverInfo.position().replicationId())) {
-            onClosed(Message.of("sync.psync.id-changed")); // so it may lack what the target holds
+            close(Message.of("sync.psync.id-changed")); // so it may lack what the target holds
             return;
         }
         if (!replicationId.isEmpty()) {
@@ -442,7 +442,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         }
         Message silence = silenceIfDead();
         if (silence != null) {
-            onClosed(Message.of("sync.psync.silent", node, silence));
+            close(Message.of("sync.psync.silent", node, silence));
             return;
         }
         // A detached node goes on sending pings, but none of the shard's writes.
@@ -520,6 +520,11 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
 
     @Override
     public void onClosed(Message reason) {
+        close(reason);
+    }
+
+    /** Ends this connection, and tells its owner why. */
+    void close(Message reason) {
         if (isEnded()) {
             return;
         }

@@ -117,7 +117,7 @@ public final class PsyncSource implements AutoCloseable {
         loop.execute(() -> {
             PsyncConnection current = connection;
             if (current != null) {
-                current.onClosed(reason);
+                current.close(reason);
             }
         });
     }
@@ -126,7 +126,7 @@ public final class PsyncSource implements AutoCloseable {
     public void setSuspended(boolean suspend) {
         loop.execute(() -> {
             if (suspend && connection != null) {
-                connection.onClosed(Message.of("sync.psync.promoting"));
+                connection.close(Message.of("sync.psync.promoting"));
             }
             suspended = suspend;
         });
