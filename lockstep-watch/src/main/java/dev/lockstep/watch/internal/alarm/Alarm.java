@@ -32,6 +32,7 @@ public record Alarm(
     static final String EVENT = "event";
     static final String TEST = "test";
     private static final String EXPIRED = "expired";
+    private static final String KNOWN_BUG = "known-bug";
 
     public Alarm {
         Json.requireFields(at, status, name, summary, finding);
@@ -167,6 +168,10 @@ public record Alarm(
             Message advice =
                     issue.text().fix().split(Separator.LINE).findFirst().orElse(Message.EMPTY);
             return Message.join(Separator.PERIOD, problem, advice);
+        }
+        if (isFiring && issue.code().equals(KNOWN_BUG)) { // its problem names only the version
+            return Message.join(
+                    Separator.PERIOD, problem, issue.text().risk(), issue.text().fix());
         }
         return label.equals(EXPIRED) ? Message.of("watch.alarm.expired", problem) : problem;
     }

@@ -61,6 +61,13 @@ class OutboxTest {
     }
 
     @Test
+    void theSummaryOfAKnownBugNamesTheBugAndTheFix() {
+        assertThat(Findings.firing("shop", warning("known-bug", "x:1")))
+                .extracting(Alarm::summary)
+                .containsExactly("[warn] shop: known-bug at x:1: it was seen. It matters. Mend it");
+    }
+
+    @Test
     void aReceiverThatWasAwayGetsAllInOrderAlsoAfterARestart() {
         holds(A);
         holds(A, B);
