@@ -39,7 +39,7 @@ final class SyncText {
                     String.format(Locale.ROOT, "%,d", shard.keys()),
                     rate(shard),
                     shard.secondsLeft() == null ? "" : formatSeconds(shard.secondsLeft()),
-                    shard.lagBytes() == null ? "" : SizeConverter.format(shard.lagBytes()),
+                    lagSize(shard),
                     lagTime(shard.lagMillis()),
                     problem(shard));
         }
@@ -69,7 +69,7 @@ final class SyncText {
         } else if (shard.lagBytes() == null) {
             details = "";
         } else {
-            details = "lag " + SizeConverter.format(shard.lagBytes()) + ", " + lagTime(shard.lagMillis())
+            details = "lag " + lagSize(shard) + ", " + lagTime(shard.lagMillis())
                     + (shard.bytesPerSecond() == null ? "" : ", " + rate(shard));
         }
         return shard.shard() + ": " + phase(shard) + (details.isEmpty() ? "" : ", " + details)
@@ -113,6 +113,18 @@ final class SyncText {
 
     private static String rate(ShardFacts shard) {
         return shard.bytesPerSecond() == null ? "" : SizeConverter.format(shard.bytesPerSecond()) + "/s";
+    }
+
+    /** The size covers only received writes, whereas the time also covers those that the source has yet to send. */
+    private static String lagSize(ShardFacts shard) {
+        Long bytes = shard.lagBytes();
+        Long millis = shard.lagMillis();
+        if (bytes == null) {
+            return "";
+        }
+        return bytes == 0 && millis != null && millis >= MILLIS_PER_SECOND
+                ? "at the source"
+                : SizeConverter.format(bytes);
     }
 
     private static String lagTime(@Nullable Long millis) {

@@ -80,6 +80,12 @@ class SyncTextTest {
     }
 
     @Test
+    void writesThatHaveNotArrivedAreNotShownAsZeroBytes() {
+        assertThat(SyncText.line(at(1, following(Phase.CATCH_UP, 4096, 4096, 67_800, ""))))
+                .isEqualTo("1 s  one: catching up, lag at the source, 67.8 s");
+    }
+
+    @Test
     void whoLacksTheStreamIsNotInStep() {
         SyncFacts facts = at(1, following(Phase.LIVE, 4096, 4096, 0, "no stream from the source"));
         assertThat(facts.inStep()).isFalse();
