@@ -1,11 +1,13 @@
 package dev.lockstep.spring.cache;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.spring.internal.connection.InterfaceProxy;
+import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.List;
 import java.util.Queue;
@@ -162,6 +164,22 @@ class ReactiveCallbacksIT {
 
                 await().atMost(TIMEOUT).until(() -> counts.size() == 5_000);
                 assertThat(List.copyOf(counts)).isSorted();
+            });
+        }
+    }
+
+    @Test
+    void aClusterAcceptsAReadOnlyKeyBuffer() {
+        try (LocalDeployment servers =
+                LocalRedis.cluster().shards(2).replicas(0).start()) {
+            CachesIT.shop(servers).run(application -> {
+                ByteBuffer key = UTF_8.encode("count").asReadOnlyBuffer();
+
+                Flux<Long> count = application
+                        .getBean(ReactiveStringRedisTemplate.class)
+                        .execute(connection -> connection.numberCommands().incr(key));
+
+                assertThat(count.blockLast(TIMEOUT)).isEqualTo(1);
             });
         }
     }

@@ -74,15 +74,18 @@ public final class CallbackThreads {
     /** Returns a view of the connection that delivers the messages of reactive subscriptions on a callback thread. */
     public static StatefulRedisPubSubConnection<?, ?> wrapPubSub(StatefulRedisPubSubConnection<?, ?> connection) {
         Scheduler thread = SHARED.next();
-        Object commands = InterfaceProxy.of(RedisPubSubReactiveCommands.class, (method, arguments) -> {
-            Object result = InterfaceProxy.invokeOn(connection.reactive(), method, arguments);
+        return InterfaceProxy.of(StatefulRedisPubSubConnection.class, (method, arguments) -> {
+            Object result = InterfaceProxy.invokeOn(connection, method, arguments);
+            return result instanceof RedisPubSubReactiveCommands<?, ?> commands ? wrap(commands, thread) : result;
+        });
+    }
+
+    private static RedisPubSubReactiveCommands<?, ?> wrap(
+            RedisPubSubReactiveCommands<?, ?> commands, Scheduler thread) {
+        return InterfaceProxy.of(RedisPubSubReactiveCommands.class, (method, arguments) -> {
+            Object result = InterfaceProxy.invokeOn(commands, method, arguments);
             return result instanceof Flux<?> messages ? publishOn(messages, thread) : result;
         });
-        return InterfaceProxy.of(
-                StatefulRedisPubSubConnection.class,
-                (method, arguments) -> method.getName().equals("reactive")
-                        ? commands
-                        : InterfaceProxy.invokeOn(connection, method, arguments));
     }
 
     /** Needs no shutdown, since the thread ends when idle. So it also delivers the failures of a client that is closing. */
