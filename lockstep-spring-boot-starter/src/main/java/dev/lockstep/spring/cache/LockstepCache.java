@@ -245,12 +245,24 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         if (context.loads().isLoadingOnCurrentThread(redisKey)) {
             return loader.get();
         }
-        return retrieve(key)
+        CompletableFuture<@Nullable Void> cancelled = new CompletableFuture<>();
+        CompletableFuture<T> result = retrieve(key)
                 .thenCompose(cached -> cached != null
                         ? CompletableFuture.completedFuture((T) cached.get())
                         : acquireTicket(key, redisKey)
                                 .thenComposeAsync(
-                                        ticket -> load(key, redisKey, ticket, loader), BlockingThreads.EXECUTOR));
+                                        ticket -> {
+                                            cancelled.thenRun(ticket::releaseWaiters);
+                                            return load(key, redisKey, ticket, loader);
+                                        },
+                                        BlockingThreads.EXECUTOR));
+        // A caller that times out may retry, and must then not wait for its own load.
+        var unused = result.whenComplete((value, failure) -> {
+            if (result.isCancelled()) {
+                cancelled.complete(null);
+            }
+        });
+        return result;
     }
 
     @SuppressWarnings("unchecked")

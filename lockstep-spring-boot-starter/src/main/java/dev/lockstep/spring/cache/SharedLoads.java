@@ -47,6 +47,8 @@ final class SharedLoads {
         private volatile LoadClaims.@Nullable Claim claim;
         private volatile boolean superseded;
         private volatile @Nullable Thread loaderThread;
+        /** The overdue load that this one has replaced. It may still store its value, so it must learn of changes to the key. */
+        private volatile @Nullable LoadTicket replaced;
 
         private LoadTicket(byte[] keyBytes) {
             this.key = ByteBuffer.wrap(keyBytes);
@@ -82,9 +84,18 @@ final class SharedLoads {
          * @param value what was loaded; null if that has failed
          */
         void complete(byte @Nullable [] value) {
-            inFlightByKey.remove(key, this);
+            if (inFlightByKey.remove(key, this)) {
+                SharedLoads.supersede(replaced);
+            }
             if (result.complete(value)) {
                 releaseClaim(LoadClaims.Claim::release);
+            }
+        }
+
+        /** Stops other callers from waiting for this load, which may still store its value. */
+        void releaseWaiters() {
+            if (resultOrTimeout.complete(null)) {
+                releaseClaim(LoadClaims.Claim::releaseIfStillHeld);
             }
         }
 
@@ -125,13 +136,20 @@ final class SharedLoads {
         });
     }
 
-    /** Makes this the load that other callers wait for, unless there is one, which it returns. */
+    /** Makes this the load that other callers wait for, unless there is one that is not overdue, which it returns. */
     private @Nullable LoadTicket register(LoadTicket ticket) {
-        LoadTicket other = inFlightByKey.putIfAbsent(ticket.key, ticket);
-        if (other == null) {
-            ticket.resultOrTimeout.completeOnTimeout(null, maxWait.toMillis(), TimeUnit.MILLISECONDS);
+        LoadTicket registered = inFlightByKey.compute(ticket.key, (key, other) -> {
+            if (other != null && !other.resultOrTimeout.isDone()) {
+                return other;
+            }
+            ticket.replaced = other;
+            return ticket;
+        });
+        if (!ticket.equals(registered)) {
+            return registered;
         }
-        return other;
+        ticket.resultOrTimeout.completeOnTimeout(null, maxWait.toMillis(), TimeUnit.MILLISECONDS);
+        return null;
     }
 
     /** Whether this thread is running the key's loader, and so would wait for itself. */
@@ -160,8 +178,8 @@ final class SharedLoads {
         }
     }
 
-    private static void supersede(@Nullable LoadTicket ticket) {
-        if (ticket != null) {
+    private static void supersede(@Nullable LoadTicket newest) {
+        for (LoadTicket ticket = newest; ticket != null; ticket = ticket.replaced) {
             ticket.superseded = true;
             // The check delays the DEL, usually until after the caller's write. Before it, another process would load
             // again.

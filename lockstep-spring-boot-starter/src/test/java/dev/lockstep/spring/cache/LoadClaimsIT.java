@@ -11,6 +11,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.time.Duration;
+import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
@@ -144,14 +145,18 @@ class LoadClaimsIT {
     }
 
     @Test
-    void aWaiterLoadsWithoutStoringIfTheLoadDoesNotEnd() {
+    void aWaiterTakesOverALoadThatDoesNotEndAndBothLearnOfAChange() {
         SharedLoads loads = new SharedLoads(claims, Duration.ofMillis(10));
-        loads.acquire(KEY, value -> true, false).join();
+        SharedLoads.LoadTicket overdue = loads.acquire(KEY, value -> true, true).join();
 
-        assertThat(loads.acquire(KEY, value -> true, false))
+        CompletableFuture<SharedLoads.LoadTicket> waiter = loads.acquire(KEY, value -> true, true);
+        assertThat(waiter)
                 .succeedsWithin(Duration.ofSeconds(20))
-                .matches(ticket -> ticket.sharedValue() == null && ticket.isSuperseded());
-        assertThat(loads.acquire(KEY, value -> true, false)).isDone();
+                .matches(ticket -> ticket.sharedValue() == null && !ticket.isSuperseded());
+        assertThat(overdue.isSuperseded()).isFalse();
+
+        loads.supersede(KEY);
+        assertThat(List.of(overdue, waiter.join())).allMatch(SharedLoads.LoadTicket::isSuperseded);
     }
 
     @Test

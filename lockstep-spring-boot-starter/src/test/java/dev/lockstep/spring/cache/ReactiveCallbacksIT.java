@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -25,6 +26,7 @@ import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.core.ReactiveStringRedisTemplate;
 import org.springframework.data.redis.core.StringRedisTemplate;
+import reactor.core.Disposable;
 import reactor.core.publisher.Flux;
 import reactor.core.publisher.Mono;
 
@@ -38,6 +40,11 @@ class ReactiveCallbacksIT {
         @Cacheable("greetings")
         public Mono<String> greet(String name) {
             return Mono.just("hello " + name);
+        }
+
+        @Cacheable(cacheNames = "greetings", key = "#name", sync = true)
+        public Mono<String> load(String name, Mono<String> source) {
+            return source;
         }
 
         @CacheEvict(cacheNames = "greetings", key = "#name")
@@ -164,6 +171,27 @@ class ReactiveCallbacksIT {
 
                 await().atMost(TIMEOUT).until(() -> counts.size() == 5_000);
                 assertThat(List.copyOf(counts)).isSorted();
+            });
+        }
+    }
+
+    @Test
+    void aRetryDoesNotWaitForTheLoadOfACancelledCall() {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            CachesIT.shop(servers).withUserConfiguration(Greetings.class).run(application -> {
+                Greetings greetings = application.getBean(Greetings.class);
+                AtomicBoolean started = new AtomicBoolean();
+                Disposable call = greetings
+                        .load("Ada", Mono.<String>never().doOnSubscribe(any -> started.set(true)))
+                        .subscribe();
+                await().untilTrue(started);
+
+                call.dispose();
+
+                assertThat(greetings.load("Ada", Mono.just("retried")).block(TIMEOUT))
+                        .isEqualTo("retried");
+                assertThat(greetings.load("Ada", Mono.just("not cached")).block(TIMEOUT))
+                        .isEqualTo("retried");
             });
         }
     }
