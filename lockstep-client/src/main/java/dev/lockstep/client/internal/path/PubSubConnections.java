@@ -55,6 +55,9 @@ public final class PubSubConnections {
     /** A lost connection tries to reconnect at least this often, even if the topology has no server. */
     private static final long MAX_RECONNECT_WAIT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
+    /** Longer than the delay between two reconnects. All calls of the shard wait meanwhile. */
+    private static final long MAX_RESUBSCRIBE_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
     private static final int MAX_WRONG_SERVER_RETRIES = 20;
     private static final Backoff RETRY_BACKOFF = new Backoff(20, 500, TimeUnit.MILLISECONDS);
 
@@ -133,6 +136,7 @@ public final class PubSubConnections {
         client.applyTimeouts(deployment);
         client.dialAfter(this::whenReadyToReconnect);
         routes.onNewPrimary = this::followPrimary;
+        routes.whenResubscribed = this::whenResubscribed;
     }
 
     private static ClientOptions options(Deployment deployment) {
@@ -161,6 +165,15 @@ public final class PubSubConnections {
             }
         }
         return CompletableFuture.completedFuture(null);
+    }
+
+    /** A verified connection has also sent its subscriptions, since they directly follow the INFO that identifies its server. */
+    private CompletableFuture<?> whenResubscribed(ShardRoute shard) {
+        return whenTrue(
+                () -> entries.stream()
+                        .filter(entry -> entry.shard.equals(shard) && !isClosed(entry))
+                        .allMatch(entry -> entry.connection.isOpen() && entry.serverCheck.isVerified()),
+                MAX_RESUBSCRIBE_WAIT_NANOS);
     }
 
     /** A future that is done when the condition holds, or the time is up. */

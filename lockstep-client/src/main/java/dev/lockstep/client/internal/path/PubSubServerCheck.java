@@ -93,6 +93,13 @@ public final class PubSubServerCheck {
         }
     }
 
+    /** Whether the socket leads to the server to which the calls go. */
+    synchronized boolean isVerified() {
+        return reachedServer != null
+                && verifiedPrimaryId != null
+                && verifiedPrimaryId.equals(shard.get().primary.serverId());
+    }
+
     private void reconnectIfNeeded() {
         synchronized (this) {
             if (reachedServer != null) {

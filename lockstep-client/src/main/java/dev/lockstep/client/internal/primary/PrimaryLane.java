@@ -24,6 +24,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiConsumer;
 import java.util.function.Predicate;
@@ -285,13 +286,28 @@ public final class PrimaryLane {
                 outage = Duration.ofNanos(shard.scheduler.nowNanos() - holdingSinceNanos);
             }
             opener.announce(primary, change, outage, owner);
-            synchronized (this) {
-                transition(target.isolated ? Event.PREPARED_ISOLATED : Event.PREPARED, primary.link());
-            }
-        } catch (Throwable e) { // a bug, but it must not leave the lane without a primary for ever
-            log.error("Cannot start using the new primary {}; reconnecting", primary.link(), e);
-            primary.link().close();
+            // Held messages would reach no subscriber if they went first.
+            CompletableFuture<?> ready =
+                    holdsMessages() ? owner.whenResubscribed() : CompletableFuture.completedFuture(null);
+            ready.thenRun(() -> onPrepared(primary)).exceptionally(e -> onPrepareFailed(primary, e));
+        } catch (Throwable e) {
+            onPrepareFailed(primary, e);
         }
+    }
+
+    private synchronized boolean holdsMessages() {
+        return heldCalls.stream().map(Call::name).anyMatch(name -> name.equals("PUBLISH") || name.equals("SPUBLISH"));
+    }
+
+    private synchronized void onPrepared(PrimaryLink primary) {
+        transition(target.isolated ? Event.PREPARED_ISOLATED : Event.PREPARED, primary.link());
+    }
+
+    /** A bug, but it must not leave the lane without a primary for ever. */
+    private static @Nullable Void onPrepareFailed(PrimaryLink primary, Throwable failure) {
+        log.error("Cannot start using the new primary {}; reconnecting", primary.link(), failure);
+        primary.link().close();
+        return null;
     }
 
     /** Fails the held retries of writes, because the connection that carried their first attempt could not be fenced. */

@@ -5,6 +5,7 @@ import dev.lockstep.client.internal.link.CallRouter;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** The callbacks from a {@link PrimaryLane}, which manages the link (connection) to a primary, to its shard. */
@@ -21,6 +22,9 @@ public interface PrimaryLaneOwner extends CallRouter {
      * @param currentMark a placeholder for the primary's current replication position, which its next INFO fills in
      */
     void onPrimaryConnected(NodeLink link, PositionMark currentMark);
+
+    /** Completes when the shard's Pub/Sub connections have followed the new link, or after a short timeout. */
+    CompletableFuture<?> whenResubscribed();
 
     /** Deletes the keys of writes lost in a failover, ahead of queued calls. Returns true once none is left. Runs under the lane's lock. */
     boolean sendRepairs(NodeLink link);

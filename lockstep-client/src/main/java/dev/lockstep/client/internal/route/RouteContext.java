@@ -5,11 +5,14 @@ import dev.lockstep.client.internal.near.NearCacheRegistry;
 import dev.lockstep.client.internal.replica.ReplicaPreference;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.Limits;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 
 /**
  * The settings and services that all shards of one client share.
  *
  * @param onNewPrimary runs whenever a shard has a new connection to its primary
+ * @param whenResubscribed completes when a shard's Pub/Sub connections have followed that connection
  */
 record RouteContext(
         Environment environment,
@@ -19,4 +22,5 @@ record RouteContext(
         NearCacheRegistry nearCaches,
         ScanCursors scanCursors,
         LoadedScripts scripts,
-        Runnable onNewPrimary) {}
+        Runnable onNewPrimary,
+        Function<ShardRoute, CompletableFuture<?>> whenResubscribed) {}

@@ -15,6 +15,7 @@ import dev.lockstep.topology.Topology;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,6 +47,10 @@ public final class RoutingTable {
     /** Runs whenever a shard has a new connection to its primary. */
     public volatile Runnable onNewPrimary = () -> {};
 
+    /** See {@link RouteContext#whenResubscribed}. */
+    public volatile Function<ShardRoute, CompletableFuture<?>> whenResubscribed =
+            shard -> CompletableFuture.completedFuture(null);
+
     final Environment environment;
 
     private final RouteContext context;
@@ -74,7 +79,8 @@ public final class RoutingTable {
                 nearCaches,
                 new ScanCursors(),
                 new LoadedScripts(),
-                () -> onNewPrimary.run());
+                () -> onNewPrimary.run(),
+                shard -> whenResubscribed.apply(shard));
         this.singleShard = new SingleShardRouter(context, dispatchInCluster);
         int slotCount = environment.topology().slotCount();
         this.router = slotCount > 0 ? new ClusterRouter(context, slotCount) : singleShard;

@@ -34,6 +34,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArraySet;
 import java.util.function.BooleanSupplier;
@@ -476,6 +477,11 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         replicas.resumePolling();
         onReplicasChanged();
         shared.scripts().loadInto(link);
+    }
+
+    @Override
+    public CompletableFuture<?> whenResubscribed() {
+        return shared.whenResubscribed().apply(this);
     }
 
     @Override
