@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.HeldCallLimits;
 import dev.lockstep.client.internal.call.HeldCallQueue;
+import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.ConnectionFence;
@@ -288,15 +289,17 @@ public final class PrimaryLane {
             opener.announce(primary, change, outage, owner);
             // Held messages would reach no subscriber if they went first.
             CompletableFuture<?> ready =
-                    holdsMessages() ? owner.whenResubscribed() : CompletableFuture.completedFuture(null);
+                    hasHeldPublish() ? owner.whenResubscribed() : CompletableFuture.completedFuture(null);
             ready.thenRun(() -> onPrepared(primary)).exceptionally(e -> onPrepareFailed(primary, e));
         } catch (Throwable e) {
             onPrepareFailed(primary, e);
         }
     }
 
-    private synchronized boolean holdsMessages() {
-        return heldCalls.stream().map(Call::name).anyMatch(name -> name.equals("PUBLISH") || name.equals("SPUBLISH"));
+    private synchronized boolean hasHeldPublish() {
+        return heldCalls.stream()
+                .map(call -> CommandNames.of(call.command.getType()))
+                .anyMatch(name -> name.equals("PUBLISH") || name.equals("SPUBLISH"));
     }
 
     private synchronized void onPrepared(PrimaryLink primary) {
