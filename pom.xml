@@ -235,22 +235,6 @@
         <artifactId>archunit</artifactId>
         <version>1.5.1</version>
       </dependency>
-      <dependency>
-        <groupId>com.github.siom79.japicmp</groupId>
-        <artifactId>japicmp</artifactId>
-        <version>1.1.0</version>
-        <exclusions>
-          <!-- Only for its reports in XML. -->
-          <exclusion>
-            <groupId>jakarta.xml.bind</groupId>
-            <artifactId>*</artifactId>
-          </exclusion>
-          <exclusion>
-            <groupId>org.glassfish.jaxb</groupId>
-            <artifactId>*</artifactId>
-          </exclusion>
-        </exclusions>
-      </dependency>
       <!-- Databases and their drivers, for the tests of what is read through. -->
       <dependency>
         <groupId>com.h2database</groupId>

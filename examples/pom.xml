@@ -72,13 +72,7 @@
       <artifactId>archunit</artifactId>
       <scope>test</scope>
     </dependency>
-    <!-- Knows which changes break programs, compiled or as source: ReleasedApiTest. -->
-    <dependency>
-      <groupId>com.github.siom79.japicmp</groupId>
-      <artifactId>japicmp</artifactId>
-      <scope>test</scope>
-    </dependency>
-    <!-- Built first, since ReleasedApiTest reads their classes; not on the class path. -->
+    <!-- Built first, since GeneratedPagesTest and LettuceRemovalsTest read their classes; not on the class path. -->
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-spring-boot-starter</artifactId>

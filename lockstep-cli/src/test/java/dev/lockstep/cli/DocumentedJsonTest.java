@@ -10,11 +10,14 @@ import java.lang.reflect.Type;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.FieldSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -25,6 +28,10 @@ class DocumentedJsonTest {
     private static final Path PAGE = Path.of("..", "docs", "reference", "json.md");
     private static final Path DRILL_PAGE = Path.of("..", "docs", "internals", "drill-json.md");
     private static final Pattern EXAMPLE = Pattern.compile("```json\\n(.*?)```", Pattern.DOTALL);
+    private static final Pattern NAME = Pattern.compile("`([a-z][A-Za-z0-9]*)`");
+
+    /** Commands and values. */
+    private static final List<String> OTHER_NAMES = List.of("status standalone sentinel cluster warn error doctor down syncing sync verify replica answers silent missing twice foreign sent failed failover switchover true outage flush restart unseen firing resolved event test connecting live".split(" "));
 
     private static Stream<String> fields(Type type) {
         if (type instanceof ParameterizedType generic) {
@@ -40,9 +47,7 @@ class DocumentedJsonTest {
     }
 
     /** By name, because these records are not public. */
-    @ParameterizedTest
-    @ValueSource(
-            strings = {
+    private static final List<String> RECORDS = List.of(
                 "dev.lockstep.cli.operate.DeploymentStatus",
                 "dev.lockstep.doctor.Report",
                 "dev.lockstep.cli.operate.SwitchoverFacts",
@@ -60,10 +65,25 @@ class DocumentedJsonTest {
                 "dev.lockstep.watch.internal.model.WatchState",
                 "dev.lockstep.watch.internal.history.History$Timeline",
                 "dev.lockstep.watch.internal.alarm.Alarm",
-                "dev.lockstep.watch.CopyState"
-            })
+                "dev.lockstep.watch.CopyState");
+
+    @ParameterizedTest
+    @FieldSource("RECORDS")
     void thePageExplainsEveryField(Class<?> record) throws IOException {
         assertExplained(record, PAGE);
+    }
+
+    /** Scripts rely on these fields, so none may disappear. */
+    @Test
+    void everyFieldOfThePageIsPrinted() throws Exception {
+        Set<String> printed = new HashSet<>();
+        for (String record : RECORDS) {
+            fields(Class.forName(record)).forEach(printed::add);
+        }
+
+        assertThat(NAME.matcher(Files.readString(PAGE)).results().map(name -> name.group(1)).distinct().filter(name -> !printed.contains(name)))
+                .as("names on the page that are no fields")
+                .containsExactlyInAnyOrderElementsOf(OTHER_NAMES);
     }
 
     @ParameterizedTest

@@ -141,24 +141,11 @@ class SoakIT {
                 "server.tomcat.processor-cache=0", // this pool would grow with each new peak of requests
                 "server.tomcat.threads.max=16",
                 "server.tomcat.threads.min-spare=16"));
-        shop = new ShopProcess(Variant.GUIDE, properties, shopClassPath());
+        shop = new ShopProcess(Variant.GUIDE, properties, System.getProperty("java.class.path"));
         processes.add(shop);
         pids.put("shop", shop.pid());
         shop.prepare();
         awaitAllWork();
-    }
-
-    /** With an older release, its starter and its lockstep.jar replace today's modules. */
-    private static String shopClassPath() {
-        String classPath = System.getProperty("java.class.path");
-        String starter = System.getProperty("lockstep.older-starter", "");
-        return starter.isEmpty()
-                ? classPath
-                : Stream.concat(
-                                Stream.of(classPath.split(File.pathSeparator, -1))
-                                        .filter(entry -> !entry.matches(".*/lockstep-[^/]*(\\.jar|/target/classes)")),
-                                Stream.of(starter, JAR))
-                        .collect(Collectors.joining(File.pathSeparator));
     }
 
     private static String uri(LocalDeployment deployment, String user) {

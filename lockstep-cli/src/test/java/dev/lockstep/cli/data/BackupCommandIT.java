@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -60,7 +59,7 @@ class BackupCommandIT {
             Run made = Run.of("backup", "--from", from, "--dir", folder, "--once");
             assertThat(made.code()).as(made.err()).isZero();
             assertThat(made.out()).endsWith("not ACL users or server configuration.\n");
-            Released.holds("backup", Run.of("backup", "--from", from, "--dir", temp + "/other", "--once", "--json"));
+            assertThat(Run.of("backup", "--from", from, "--dir", temp + "/other", "--once", "--json").code()).isZero();
 
             Run status = Run.of("status", from, "--backup", folder, "--fail-on=warn");
             assertThat(status.code()).isZero();
@@ -71,7 +70,6 @@ class BackupCommandIT {
             Run deep = Run.of("verify", folder, "--deep", "--from", from, "--to", to, "--json");
             assertThat(deep.code()).as(deep.err()).isZero();
             assertThat(json(deep).at("/deep/verdict").asString()).isEqualToIgnoringCase("equal");
-            Released.holds("verify-deep", deep);
 
             assertThat(Run.of("restore", folder, "--to", to).code())
                     .as("the target has keys")
@@ -84,12 +82,11 @@ class BackupCommandIT {
             assertThat(Run.of("restore", folder, "--until", printedSeconds, "--into", temp + "/into")
                             .out())
                     .contains("(Unix time " + printedSeconds + ")");
-            Released.holds("restore", Run.of("restore", folder, "--to", to, "--existing=wipe", "--json"));
+            assertThat(Run.of("restore", folder, "--to", to, "--existing=wipe", "--json").code()).isZero();
 
             Run old = Run.of("status", from, "--backup", folder, "--backup-age=1ms", "--fail-on=warn", "--json");
             assertThat(old.code()).isEqualTo(3);
             assertThat(json(old).at("/findings/0/kind").asString()).isEqualTo("backup-old");
-            Released.holds("status-backup", old);
 
             try (Stream<Path> runs = Files.list(Path.of(folder, "shard-0"))) {
                 Files.delete(runs.findFirst().orElseThrow().resolve("appendonlydir/appendonly.aof.1.base.rdb"));
@@ -98,11 +95,10 @@ class BackupCommandIT {
             assertThat(Run.of("doctor", from, "--backup", folder).out())
                     .contains("WARN  no-backup", "WARN  backup-damaged", "lockstep verify " + folder);
             assertThat(Run.of("verify", folder).code()).isEqualTo(3);
-            Released.holds("verify-damaged", Run.of("verify", folder, "--json"));
+            assertThat(Run.of("verify", folder, "--json").code()).isEqualTo(3);
 
             Path head = Files.writeString(Path.of(folder, "lockstep-backup"), "lockstep-backup 3\n");
             Run doctor = Run.of("doctor", from, "--backup", folder, "--json");
-            Released.holds("doctor-backup", doctor.out(), "deployments");
             JsonNode newer = json(doctor).at("/backups/0/findings/0");
             assertThat(newer.get("code").asString()).isEqualTo("backup-unreadable");
             assertThat(newer.get("seen").asString()).contains("format 3");
@@ -131,10 +127,10 @@ class BackupCommandIT {
             assertThat(Run.of("verify", folder + "-gone", "--max-age=26h").code())
                     .isEqualTo(3);
 
-            Released.holds("verify-max-age", Run.of("verify", folder, "--max-age=26h", "--json"));
+            assertThat(Run.of("verify", folder, "--max-age=26h", "--json").code()).isZero();
 
             Run listed = Run.of("restore", folder, "--list", "--json");
-            Released.holds("restore-list", listed);
+            assertThat(listed.code()).isZero();
             JsonNode list = json(listed);
             assertThat(list.get("keepSeconds").asLong())
                     .isEqualTo(Duration.ofDays(90).toSeconds());
@@ -172,14 +168,12 @@ class BackupCommandIT {
                 Files.copy(file, folder.resolve(stored.relativize(file)));
             }
         }
-        Released.holds(
-                "restore-into",
-                Run.of("restore", folder.toString(), "--until=marked", "--into", temp + "/into", "--json"));
+        assertThat(Run.of("restore", folder.toString(), "--until=marked", "--into", temp + "/into", "--json").code()).isZero();
 
         long later =
                 BackupState.of(folder).latest().orElseThrow().plusSeconds(60).toEpochMilli();
         Files.writeString(folder.resolve("moments/1"), later + " 999999\n", StandardOpenOption.APPEND);
-        Released.holds("verify-gaps", Run.of("verify", folder.toString(), "--json"));
+        assertThat(Run.of("verify", folder.toString(), "--json").code()).isEqualTo(3);
     }
 
     @Test

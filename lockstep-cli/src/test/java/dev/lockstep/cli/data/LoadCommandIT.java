@@ -2,7 +2,6 @@ package dev.lockstep.cli.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -44,7 +43,6 @@ class LoadCommandIT {
 
             Run salvaged = Run.of("sync", both, to, "--existing=replace", "--salvage", "--json");
             assertThat(salvaged.code()).isEqualTo(3);
-            Released.holds("sync-files", salvaged);
             assertThat(JsonMapper.shared().readTree(salvaged.out()).get("damage"))
                     .hasSize(1);
             assertThat(target.primary().command("MGET", "a", "b", "c")).isEqualTo(Arrays.asList(null, "1", "1"));

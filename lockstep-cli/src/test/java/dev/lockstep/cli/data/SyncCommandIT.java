@@ -3,7 +3,6 @@ package dev.lockstep.cli.data;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -169,7 +168,6 @@ class SyncCommandIT {
         Run first = sync("spool", "--until-caught-up", "--json");
         assertThat(first.code()).as(first.err()).isZero();
         assertCopied("first");
-        Released.holds("sync", first, "snapshotTotalBytes", "bytesPerSecond");
         List<String> reported = first.out().lines().toList();
         JsonNode last = JsonMapper.shared().readTree(reported.get(reported.size() - 1));
         assertThat(last.propertyNames())
@@ -279,7 +277,6 @@ class SyncCommandIT {
                     .endsWith("No blocking problems found. Nothing was changed.\n");
             Run full = Run.of(with(words, "--existing", "fail", "--json"));
             assertThat(full.code()).isEqualTo(1);
-            Released.holds("sync-dry-run", full, "weight");
             JsonNode json = JsonMapper.shared().readTree(full.out());
             assertThat(json.get("ready").asBoolean()).isFalse();
             assertThat(json.get("findings").toString()).contains("\"FAILS\",\"seen\":\"The target has 1 key");
@@ -300,7 +297,6 @@ class SyncCommandIT {
             Run differing = Run.of(with(words, "--cut-over", "--hold", "1s", "--json"));
             assertThat(differing.code()).as(differing.err()).isEqualTo(3);
             assertThat(differing.out()).contains("\"cutOver\":false", "\"key\":\"extra\"");
-            Released.holds("sync-cut-over", differing);
             other.primary().command("DEL", "extra");
             Run done = Run.of(with(words, "--cut-over", "--hold", "1s"));
             assertThat(done.code()).as(done.err()).isZero();

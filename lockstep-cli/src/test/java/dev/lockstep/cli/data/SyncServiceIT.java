@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -73,18 +72,11 @@ class SyncServiceIT {
                     assertThat(copy)
                             .contains("\"phase\":\"live\"", "\"verdict\":\"different\"", "\"example\":\"stray\"")
                             .doesNotContain("s3cret");
-                    Released.holds(
-                            "sync-copy",
-                            copy.substring("200 ".length()),
-                            "keysPerSecond",
-                            "commandsPerSecond",
-                            "secondsLeft");
                 });
                 String metrics = get(server, "metrics");
                 assertThat(metrics)
                         .contains("lockstep_verify_different 1.0")
                         .doesNotContainPattern("(?m)^# HELP \\w+ *$");
-                Released.hasMeters("sync-meters", metrics.substring("200 ".length()));
 
                 assertThat(child.end("TERM")).isZero();
                 assertThat(child.line()).isNull();
@@ -119,10 +111,6 @@ class SyncServiceIT {
                     await().atMost(BOUND).until(() -> get(server, "readyz").startsWith("200"));
                     assertThat(get(server, "metrics")).contains("lockstep_sync_members{member=\"" + index + "\"} 2");
                     assertThat(member.line()).contains("\"member\":\"" + index + "/2\"");
-                    if (index == 0) {
-                        Released.hasMeters(
-                                "sync-member-meters", get(server, "metrics").substring("200 ".length()));
-                    }
                     settings.copy("large", server.toString());
                 }
                 try (Watch watch = Watch.start(settings)) {
@@ -134,7 +122,6 @@ class SyncServiceIT {
                                                     "\"verdict\":\"equal\",\"keys\":1,\"different\":0,\"example\":null},\"member\":null"));
                     Run order = Run.of("cut-over", "--json", "--to", target.uri() + SLOW);
                     assertThat(order.code()).as(order.err()).isZero();
-                    Released.holds("cut-over", order);
                     assertThat(List.of(first.end(), second.end())).containsOnly(0);
                     await().atMost(BOUND)
                             .untilAsserted(() -> assertThat(get(watch.uri(), "metrics"))

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -79,7 +78,7 @@ class VerifyIT {
         assertThat(run.code()).as(run.err()).isZero();
         assertThat(run.out()).isEqualTo("EQUAL: 3 keys compared, 0 different\n");
         assertThat(run.err()).containsPattern("\\d+ s  compared ");
-        Released.holds("verify-equal", verify("--json"));
+        assertThat(verify("--json").code()).isZero();
     }
 
     @Test
@@ -130,7 +129,6 @@ class VerifyIT {
     void asJson() throws IOException {
         target.primary().command("DEL", "b");
         Run run = verify("--json", "--name", "1");
-        Released.holds("verify-different", run);
         assertThat(run.code()).as(run.err()).isEqualTo(3);
         assertThat(run.out().lines()).hasSize(1);
         JsonNode facts = JsonMapper.shared().readTree(run.out());

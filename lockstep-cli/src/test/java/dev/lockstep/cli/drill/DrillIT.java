@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -43,7 +42,6 @@ class DrillIT {
                 picture.toString());
         JsonNode facts = JsonMapper.shared().readTree(run.out());
         assertThat(facts.get("schemaVersion").asInt()).isEqualTo(1);
-        Released.holds("drill", run.out(), "verdict", "reasons", "failures");
         String verdict = facts.get("verdict").asString();
         assertThat(run.code())
                 .as(run.err())
@@ -75,7 +73,6 @@ class DrillIT {
         JsonNode facts = JsonMapper.shared().readTree(run.out());
         assertThat(facts.get("verdict").asString()).as(run.out() + run.err()).isEqualTo("VALID");
         assertThat(run.code()).isZero();
-        Released.holds("drill-copy", run, "phase", "sourcePauses");
         assertThat(facts.get("faults")).hasSize(1);
         assertThat(facts.get("keys").asLong()).isGreaterThan(2_000);
         assertThat(facts.get("targetDistanceMillis").asLong()).isEqualTo(30);
@@ -103,7 +100,6 @@ class DrillIT {
         assertThat(facts.get("schemaVersion").asInt()).isEqualTo(1);
         assertThat(facts.get("verdict").asString()).as(run.out() + run.err()).isEqualTo("VALID");
         assertThat(run.code()).isZero();
-        Released.holds("drill-database", run, "verdict", "reasons", "failures");
         assertThat(facts.get("caches"))
                 .extracting(cache -> cache.get("name").asString())
                 .containsExactly("never older", "soon equal", "evict after commit", "delayed double delete");

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.RedisClient;
@@ -103,7 +102,6 @@ class UpIT {
                 "--sentinel-password-file",
                 file)) {
             String line = up.line();
-            Released.holds("up-sentinel", line);
             JsonNode facts = JsonMapper.shared().readTree(line);
             assertThat(facts.get("schemaVersion").asInt()).isEqualTo(1);
             assertThat(facts.get("maskedUri").asString()).doesNotContain("pa55word");

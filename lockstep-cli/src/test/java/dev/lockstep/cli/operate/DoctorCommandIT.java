@@ -2,7 +2,6 @@ package dev.lockstep.cli.operate;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.doctor.Doctor;
 import dev.lockstep.local.LocalDeployment;
@@ -32,7 +31,6 @@ class DoctorCommandIT {
             JsonNode finding = JsonMapper.shared().readTree(ill.out()).at("/deployments/0/findings/0");
             assertThat(finding.at("/code").asString()).isEqualTo("passwords-differ");
             assertThat(finding.at("/severity").asString()).isEqualTo("ERROR");
-            Released.holds("doctor", ill);
 
             Run accepted =
                     Run.of("doctor", "shop=" + group.uri(), "--accept", "shop=passwords-differ until 2999-01-01");

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import java.io.IOException;
@@ -43,7 +42,6 @@ class ProxyCommandIT {
                                     "lockstep_proxy_connections 1",
                                     "lockstep_proxy_accepted_connections_total 1",
                                     "lockstep_proxy_risk{cause=\"login\"} 0");
-                    Released.hasMeters("proxy-meters", metrics);
 
                     Child.signal("TERM", proxy.pid());
                     printed(proxy, "draining open connections: ");

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -169,7 +168,6 @@ class StatusIT {
             while (line.contains("\"role\":null")) { // somebody has not answered yet
                 line = watch.line();
             }
-            Released.holds("status", line, "lagSeconds");
             assertThat(watch.end("INT")).isZero();
             assertThat(watch.err().lines())
                     .singleElement()

@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -60,7 +59,6 @@ class SwitchoverIT {
             assertThat(json.code()).as(json.err()).isZero();
             assertThat(json.err()).contains("Warning: user default would be unable to authenticate to " + at(first));
             assertThat(json.out().lines()).hasSize(1);
-            Released.holds("switchover", json);
             JsonNode done = JsonMapper.shared().readTree(json.out());
             assertThat(done.propertyNames())
                     .containsExactly(

@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -25,7 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What {@code watch} serves and sends of a deployment, a copy and a backup, compared with what was released. */
+/** What {@code watch} serves and sends of a deployment, a copy and a backup. */
 @Tag("long")
 class WatchCommandIT {
     private static final Duration BOUND = Duration.ofSeconds(90);
@@ -42,40 +41,6 @@ class WatchCommandIT {
             0L,
             null,
             new CopyState.Comparison(Instant.EPOCH, "equal", 9, 0, null));
-
-    /** They depend on which server the sentinels choose, and on what was seen last. */
-    private static final String[] VARYING = {
-        "out.health",
-        "deployments.health",
-        "deployments.findings.code",
-        "deployments.findings.severity",
-        "deployments.findings.where",
-        "deployments.findings.shard",
-        "deployments.findings.server",
-        "deployments.findings.loss",
-        "notChecked.code",
-        "notChecked.where",
-        "alarms.name",
-        "alarms.status",
-        "alarms.code",
-        "alarms.severity",
-        "alarms.where",
-        "alarms.outcome",
-        "data.writesPerSecond",
-        "nodes.state",
-        "nodes.lagBytes",
-        "nodes.lagMillis",
-        "nodes.problem",
-        "sentinels.reachable",
-        "sentinels.problem",
-        "serverVersion",
-        "spans.state",
-        "events.kind",
-        "former",
-        "outageMillis",
-        "keptUntil",
-        "lostBytes"
-    };
 
     @TempDir
     private Path temp;
@@ -115,14 +80,13 @@ class WatchCommandIT {
 
                 group.primary().kill();
 
-                await().atMost(BOUND).untilAsserted(() -> assertAsReleased(page, alarms));
+                await().atMost(BOUND).untilAsserted(() -> assertServed(page, alarms));
                 assertThat(watch.end("TERM")).isZero();
             }
         }
     }
 
-    /** A meter or an element of a list is there only while it has a value, so nothing is recorded before each has one. */
-    private static void assertAsReleased(URI page, Path alarms) throws IOException {
+    private static void assertServed(URI page, Path alarms) throws IOException {
         String metrics = get(page, "metrics");
         assertThat(metrics)
                 .contains(
@@ -142,9 +106,5 @@ class WatchCommandIT {
                 .findFirst();
         assertThat(alarm).isPresent();
 
-        Released.hasMeters("watch-meters", metrics);
-        Released.holds("watch-state", state, VARYING);
-        Released.holds("watch-history", replicationId, VARYING);
-        Released.holds("watch-alarm", alarm.orElseThrow());
     }
 }

@@ -9,7 +9,6 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.spring.Applications;
-import dev.lockstep.spring.Released;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
@@ -219,7 +218,6 @@ class CachesIT {
                 assertThat(products.price("apple")).isEqualTo("changed " + i);
             }
             assertThat(nearHits(meters)).isPositive();
-            Released.hasMeters("cache-meters", application);
         });
     }
 

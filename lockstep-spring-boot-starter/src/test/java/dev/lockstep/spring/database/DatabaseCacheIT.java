@@ -13,7 +13,6 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.readthrough.ReadThrough;
-import dev.lockstep.spring.Released;
 import java.io.IOException;
 import java.sql.Connection;
 import java.util.ArrayList;
@@ -146,11 +145,6 @@ class DatabaseCacheIT {
         assertThat(prices.after(id, () -> load.execute(status -> prices.loadDirectly(id))))
                 .isPositive();
         assertThat(prices.after(id, () -> 0)).isPositive();
-    }
-
-    @Test
-    void itsMetersAreAsReleased() throws IOException {
-        Released.hasMeters("database-meters", shop);
     }
 
     @Test

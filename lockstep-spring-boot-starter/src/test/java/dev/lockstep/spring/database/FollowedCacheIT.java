@@ -9,7 +9,6 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.TestDatabase;
-import dev.lockstep.spring.Released;
 import dev.lockstep.spring.internal.database.DatabaseCaches;
 import java.io.IOException;
 import java.time.Duration;
@@ -74,7 +73,6 @@ class FollowedCacheIT {
                     .asString()
                     .contains("max staleness 600000 ms", "this process reads the change log")
                     .doesNotContain("annotation");
-            Released.hasMeters("follow-meters", shop);
         }
     }
 

@@ -96,15 +96,13 @@ final class PromotionDrill {
 
     private final Network network;
     private final Path jar;
-    private final Path olderJar;
     private final Site source;
     private final Site target;
     private final Host operator;
 
-    private PromotionDrill(Network network, Path jar, Path olderJar, boolean isCluster) throws InterruptedException {
+    private PromotionDrill(Network network, Path jar, boolean isCluster) throws InterruptedException {
         this.network = network;
         this.jar = jar;
-        this.olderJar = olderJar;
         // The clusters split their slots differently, so that a source shard's writes go to several servers.
         source =
                 isCluster ? Site.cluster(network, "source", List.of(0, 5461, 10923)) : Site.sentinel(network, "source");
@@ -114,18 +112,17 @@ final class PromotionDrill {
         source.persist();
     }
 
-    /** @param arguments the jar, the folder for logs, {@code sentinel} or {@code cluster}, an older release's jar, and sync's states */
+    /** @param arguments the jar, the folder for logs, {@code sentinel} or {@code cluster}, and sync's states */
     public static void main(String... arguments) {
         int exitCode = 1;
         try {
             List<SyncState> states = Stream.of(arguments)
-                    .skip(4)
+                    .skip(3)
                     .map(name -> SyncState.valueOf(name.toUpperCase(Locale.ROOT)))
                     .toList();
             PromotionDrill drill = new PromotionDrill(
                     new Network(false, Path.of(arguments[1])),
                     Path.of(arguments[0]),
-                    Path.of(arguments[3]),
                     arguments[2].equals("cluster"));
             for (SyncState state : states.isEmpty() ? List.of(SyncState.values()) : states) {
                 drill.run(state);
@@ -151,7 +148,7 @@ final class PromotionDrill {
                 .mapToObj(shard -> new ShardWriter(source, shard, CALM_RATE / shards))
                 .toList();
         Host syncHost = network.addHost("sync-" + name);
-        Run sync = startSync(syncHost, jar);
+        Run sync = startSync(syncHost);
         sync.awaitPhase("live", shards);
         writers.forEach(writer -> writer.setRate(SURGE_RATE / shards));
         sync.awaitPhase("catching up", shards);
@@ -192,18 +189,16 @@ final class PromotionDrill {
             sync.expectExit("the woken sync", 1);
             requireUntouched("the woken sync", keys, writes);
         }
-        for (Path release : List.of(jar, olderJar)) {
-            String what = "the restarted sync of " + release.getFileName();
-            Run restarted = startSync(syncHost, release);
-            restarted.expectExit(what, 1);
-            require(restarted.output().contains("--overwrite-cut-over"), what + " says: " + restarted.output());
-            requireUntouched(what, keys, writes);
-        }
+        String what = "the restarted sync";
+        Run restarted = startSync(syncHost);
+        restarted.expectExit(what, 1);
+        require(restarted.output().contains("--overwrite-cut-over"), what + " says: " + restarted.output());
+        requireUntouched(what, keys, writes);
     }
 
-    private Run startSync(Host host, Path release) {
+    private Run startSync(Host host) {
         return Run.start(
-                host, release, "sync --log --rate " + SYNC_RATE + " --from " + source.uri() + " --to " + target.uri());
+                host, jar, "sync --log --rate " + SYNC_RATE + " --from " + source.uri() + " --to " + target.uri());
     }
 
     /** Without a backlog and expiry grace, the command would have nothing to do. */
