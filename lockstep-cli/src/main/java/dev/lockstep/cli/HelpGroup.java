@@ -10,7 +10,7 @@ record HelpGroup(String heading, List<String> names) {
     private static final String COMMON = "Common options";
     private static final String KEY_SELECTION = "Key selection";
     private static final String KEY_OPTIONS = "--include --exclude --databases --map-database --map-prefix --copy-name";
-    private static final String MEMORY_OPTIONS = "--allow-eviction --ignore-target-memory --require-fit";
+    private static final String MEMORY_OPTIONS = "--allow-eviction --ignore-target-memory --require-fit --in-place";
     private static final String PSYNC_OPTIONS = "--ignore-source-memory --psync-command --psync-command-at";
 
     private static HelpGroup group(String heading, String... names) {

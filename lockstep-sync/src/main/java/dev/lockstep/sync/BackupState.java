@@ -66,9 +66,9 @@ public record BackupState(
     }
 
     /**
-     * Returns why the latest moments lack the application's writes: the source is a server that the application no longer uses, or the
-     * target of a {@link Sync} that has stopped. The first sentence states the problem, the others the remedy. Empty if neither was
-     * detected.
+     * Returns why the latest moments lack the application's writes: the source is a server that the application no longer uses, has
+     * replaced the original one, or is the target of a {@link Sync} that has stopped. The first sentence states the problem, the others the
+     * remedy. Empty if none of these was detected.
      */
     public static Optional<String> staleReason(Path folder) {
         return StaleMarkerFile.read(folder);
@@ -86,7 +86,8 @@ public record BackupState(
                         reason,
                         "sync.source.address-moved",
                         "sync.source.two-primaries",
-                        "sync.stale.sync-stopped",
+                        "sync.stale.replaced",
+"sync.stale.sync-stopped",
                         "sync.stale.sync-stopped-with",
                         "sync.stale.unreadable"));
     }

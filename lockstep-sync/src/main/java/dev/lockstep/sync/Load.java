@@ -18,8 +18,8 @@ import java.util.function.UnaryOperator;
  * Load.from(Path.of("dump.rdb")).to(Deployment.parse("redis-cluster://10.1.0.1")).run();
  * }</pre>
  *
- * <p>All files are read before the target is changed. No other client may write the selected keys during the load, except with
- * {@link Existing#KEEP}.
+ * <p>All files are read before the target is changed. Its clients see only the result of the files' commands. They must not write the
+ * selected keys during the load, except with {@link Existing#KEEP}.
  */
 public final class Load {
 
@@ -136,10 +136,20 @@ public final class Load {
 
     /**
      * Refuses, before it changes anything, data that may not fit into the target's {@code maxmemory}, and a target that hides that limit.
-     * If not set, these cause a warning, and only data that cannot fit is refused. {@link #ignoreTargetMemory} overrides it.
+     * If not set, that holds for a load that first deletes keys of the target; any other only warns. Data that cannot fit is refused in
+     * either case. {@link #ignoreTargetMemory} overrides it.
      */
     public Load requireFit(boolean require) {
         return new Load(source, target, options, loadOptions.requiringFit(require), listener);
+    }
+
+    /**
+     * Replays commands under the keys' own names, so that clients of the target see old states, such as jobs that were done. If not set,
+     * keys are built under temporary names and renamed at the end. That takes more time and memory, and is impossible for the scripts
+     * that servers before Redis 7.0 may have logged. Has no effect with {@link Existing#KEEP}.
+     */
+    public Load inPlace(boolean inPlace) {
+        return new Load(source, target, options, loadOptions.replayingInPlace(inPlace), listener);
     }
 
     public Load listener(LoadListener newListener) {

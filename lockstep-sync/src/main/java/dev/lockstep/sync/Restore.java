@@ -33,7 +33,11 @@ public final class Restore {
         this.source = source;
     }
 
-    /** The latest moment. It is refused if damage may hide a later one. */
+    /**
+     * The latest moment. It is refused if damage may hide a later one, if the backup is {@linkplain BackupState#staleReason stale}, or if
+     * the source has lost keys and that loss is not {@linkplain Backup#release released}. Choose a moment then, or use
+     * {@link Choice#latestDespiteLoss}.
+     */
     public static Restore latest(Path folder) {
         return from(folder).latest();
     }
@@ -97,7 +101,12 @@ public final class Restore {
             return choose(MomentSelector::latest);
         }
 
-        /** As {@link Restore#at}. */
+        /** As {@link #latest}, but also after a loss and from a stale backup, as for a cache that is flushed on purpose. */
+public Restore latestDespiteLoss() {
+return choose(MomentSelector::latestDespiteLoss);
+}
+
+/** As {@link Restore#at}. */
         public Restore at(Instant time) {
             return choose(selector -> selector.at(time, occurrence));
         }

@@ -88,8 +88,8 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--release",
             paramLabel = "NAME",
-            description = "Unpin a restore point and exit. The last restore point before a major data loss is pinned"
-                    + " automatically. Pinned restore points are exempt from --keep.",
+            description = "Acknowledge the data loss after this restore point, and exit. The restore point is then no longer exempt"
++ " from --keep, and restore no longer needs --until because of that loss.",
             order = 6)
     private @Nullable String momentToRelease;
 
@@ -138,7 +138,7 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--ignore-source-memory",
             description = "Start even if the replication backlog would fill the source's maxmemory. The source"
-                    + " may then reject writes.",
+                    + " may then evict keys or reject writes.",
             order = 10)
     private boolean ignoreSourceMemory;
 

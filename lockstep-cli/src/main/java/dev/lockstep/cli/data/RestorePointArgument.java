@@ -12,14 +12,14 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
 
 /**
- * The value of {@code restore --until}: a time, the name of a restore point (a "moment"), or, if both are null, the latest one.
+ * The value of {@code restore --until}: a time, the name of a restore point (a "moment"), or neither, if the option is not given.
  *
  * @param occurrence the number after {@code #}, for a time or a name that the backup has several times; 0 if there is none
  */
 record RestorePointArgument(
         @Nullable Instant time, @Nullable String name, int occurrence) {
 
-    static final RestorePointArgument LATEST = new RestorePointArgument(null, null, 0);
+    static final RestorePointArgument NONE = new RestorePointArgument(null, null, 0);
 
     private static final Pattern NUMBERED = Pattern.compile("(.*?) *#([1-9]\\d{0,5})");
 
@@ -29,7 +29,10 @@ record RestorePointArgument(
         if (time != null) {
             return choice.at(time);
         }
-        return name == null || meansLatest(name, folder) ? choice.latest() : choice.named(name);
+        if (name == null) {
+return choice.latest();
+}
+return meansLatest(name, folder) ? choice.latestDespiteLoss() : choice.named(name);
     }
 
     /** "latest" and "now" both mean the latest moment, unless the backup has a moment with that name. */

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.archive;
 
+import java.time.Instant;
+import java.util.Objects;
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.topology.Message;
 import java.io.IOException;
@@ -144,7 +146,12 @@ public final class ClosedFileUploader {
         }
     }
 
-    private void updateStatus(UploadStatus next) throws IOException {
+    /** The time up to which no file still waits for its upload. */
+public Instant uploadedUntil() {
+return command.isEmpty() ? Instant.MAX : Objects.requireNonNullElse(status.restorableUntil(), Instant.EPOCH);
+}
+
+private void updateStatus(UploadStatus next) throws IOException {
         if (!next.equals(status)) {
             next.write(folder);
             status = next;

@@ -85,15 +85,27 @@ public final class MomentSelector {
                 : new MomentSelector(backup.withDamaged(damagedFiles), true).select(choice);
     }
 
-    /** The latest moment. It is refused if damage may hide a later one. */
-    public RestorePoint latest() {
-        return latest(true);
-    }
+    /** The latest moment. It is refused if damage may hide a later one, or if it is known to lack data. */
+public RestorePoint latest() {
+RestorePoint latest = latestDespiteLoss();
+Optional<String> stale = StaleMarkerFile.read(backup.folder()).map(reason -> "The backup is stale: " + reason);
+String reasons = Stream.concat(stale.stream(), KnownLosses.describe(timeline).stream()).collect(Collectors.joining(". "));
+if (!reasons.isEmpty()) {
+throw new OperatorNeededException(reasons + ". To restore the latest restore point, " + latest.time()
++ ", use restore --until latest. To see all, use restore --list");
+}
+return latest;
+}
 
-    /** As {@link #latest}, for a caller that reports all damage itself, and needs no warning of it. */
-    public RestorePoint latestForCheck() {
-        return latest(false);
-    }
+/** The latest moment. It is refused if damage may hide a later one. */
+public RestorePoint latestDespiteLoss() {
+return latest(true);
+}
+
+/** As {@link #latestDespiteLoss}, for a caller that reports all damage itself, and needs no warning of it. */
+public RestorePoint latestForCheck() {
+return latest(false);
+}
 
     private RestorePoint latest(boolean warnsOfDamage) {
         return searchOrSalvage(Instant.MAX, () -> {
@@ -126,7 +138,7 @@ public final class MomentSelector {
                 warnings.add("The backup has damage that does not affect this restore point: "
                         + backup.damage().get(0));
             }
-            keyLossWarning(lastSegment.last()).ifPresent(warnings::add);
+            
             return toRestorePoint(new Match(lastSegment, lastSegment.last()), warnings);
         });
     }
@@ -197,30 +209,7 @@ public final class MomentSelector {
                 .anyMatch(required -> (!hasShard || required.shard() == shard) && runId.compareTo(required.id()) >= 0);
     }
 
-    /** A warning if an earlier moment has far more keys: after a loss, or after an empty server has replaced the source. */
-    private Optional<String> keyLossWarning(RecordedMoment latest) {
-        // "Far more" is over twice as many plus a margin. If the latest moment has no keys, any named moment with keys
-        // qualifies.
-        Predicate<Timeline.Segment> hasFarMoreKeys = segment -> latest.keyCount() >= 0
-                && segment.last().keyCount()
-                        > (latest.keyCount() == 0 && !segment.file().name().isEmpty()
-                                ? 0
-                                : 2 * latest.keyCount() + RecordedIncident.SMALL_KEY_COUNT);
-        // Prefer a pinned moment, which the backup keeps because it precedes a major loss. Otherwise take the last
-        // periodic one.
-        Optional<Timeline.Segment> pinned =
-                Retention.pinned(timeline).stream().filter(hasFarMoreKeys).findFirst();
-        return Stream.concat(pinned.stream(), timeline.periodicSegments().stream())
-                .filter(hasFarMoreKeys)
-                .reduce((chosen, later) -> pinned.filter(chosen::equals).orElse(later))
-                .map(segment -> "Possible data loss: the latest restore point has only "
-                        + Plural.of(latest.keyCount(), "key") + ", while the restore point "
-                        + (segment.file().name().isEmpty()
-                                ? segment.last().time()
-                                : segment.file().name())
-                        + " has " + RecordedIncident.formatCount(segment.last().keyCount())
-                        + ". Use --list to show all restore points, and --until to select one");
-    }
+    
 
     /**
      * The latest moment at or before a time. A time in a gap, before the first moment or after the last one is refused, and so is a second

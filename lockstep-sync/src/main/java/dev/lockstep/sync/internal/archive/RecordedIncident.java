@@ -22,7 +22,13 @@ public record RecordedIncident(Instant time, String description, boolean lostMos
     /** The name prefix of a moment before a loss other than a flush. */
     public static final String BEFORE_LOSS_PREFIX = "before-loss";
 
-    static final String LINE_PREFIX = "before ";
+    /** The name prefix of a moment before a restore into the source removed its temporary keys, which only looks like a loss. */
+public static final String BEFORE_CLEAN_UP_PREFIX = "before-cleanup";
+
+/** The name prefix of the last moment before another server took the source's address. */
+static final String BEFORE_REPLACEMENT_PREFIX = "before-replacement";
+
+static final String LINE_PREFIX = "before ";
 
     /** Starts an optional second line, which older releases neither read nor write. */
     static final String CANDIDATE_LINE_PREFIX = "candidate ";

@@ -109,20 +109,32 @@ public final class Retention {
      *
      * <p>Pinning only the largest loss would not do. A normal daily decline by half also counts as a loss, and begins at the peak key
      * count, so it would displace every real one.
+     *
+     * <p>The moments before the first and the last replacement of the source are pinned too, since the new server may have more keys.
      */
     static List<Timeline.Segment> pinned(Timeline timeline) {
-        return Stream.of(Precision.values())
-                .flatMap(precision -> largestLoss(timeline, precision).stream())
+        List<Timeline.Segment> replaced = beforeReplacements(timeline);
+return Stream.concat(
+Stream.of(Precision.values()).flatMap(precision -> largestLoss(timeline, precision).stream()),
+replaced.isEmpty() ? Stream.empty() : Stream.of(replaced.get(0), replaced.get(replaced.size() - 1)))
                 .flatMap(segment -> Stream.concat(Stream.of(segment), timeline.candidatesOfSameLoss(segment).stream()))
                 .distinct()
                 .toList();
     }
 
-    /** The moment with the highest key count among those that precede a loss of most keys, and that the user has not unpinned. */
+    /** The last moments of servers that another has replaced, unless the user has released them. Oldest first. */
+static List<Timeline.Segment> beforeReplacements(Timeline timeline) {
+return timeline.namedSegments().stream().filter(segment -> isBeforeReplacement(segment.file()) && mayBePinned(segment.file())).toList();
+}
+
+private static boolean isBeforeReplacement(MomentFile file) {
+return file.name().startsWith(RecordedIncident.BEFORE_REPLACEMENT_PREFIX);
+}
+
+/** The moment with the highest key count among those that precede a loss of most keys, and that the user has not unpinned. */
     private static Optional<Timeline.Segment> largestLoss(Timeline timeline, Precision minPrecision) {
         return timeline.namedSegments().stream()
-                .filter(segment -> mayBePinned(segment.file())
-                        && precision(timeline, segment).compareTo(minPrecision) <= 0)
+                .filter(segment -> mayBePinned(segment.file()) && !isBeforeReplacement(segment.file()) && precision(timeline, segment).compareTo(minPrecision) <= 0)
                 .reduce((earlier, later) ->
                         later.last().keyCount() >= earlier.last().keyCount() ? later : earlier);
     }
@@ -144,8 +156,12 @@ public final class Retention {
 
     private static boolean mayBePinned(MomentFile file) {
         RecordedIncident incident = file.incident();
-        return incident != null && incident.lostMostKeys() && Files.notExists(releaseMarker(file));
-    }
+        return incident != null && incident.lostMostKeys() && !isReleased(file);
+}
+
+static boolean isReleased(MomentFile file) {
+return Files.exists(releaseMarker(file));
+}
 
     /** The name of the larger loss that keeps a moment from being pinned. */
     public static Optional<String> pinnedInsteadOf(BackupFolder backup, String name) {
@@ -238,7 +254,12 @@ public final class Retention {
         archive.updateHeader(requiredFiles);
     }
 
-    /**
+    /** The cutoffs after which one more run may expire, in order. */
+public static List<Instant> cutoffsBetween(BackupFolder backup, Instant from, Instant to) {
+return Stream.concat(backup.runs().stream().map(run -> run.writtenAt().plusMillis(1)).filter(time -> time.isAfter(from) && time.isBefore(to)).sorted(), Stream.of(to)).toList();
+}
+
+/**
      * Deletes the moments that it does not keep, and the runs that no other moment needs.
      *
      * @param activeRuns the runs that are being written

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.backup;
 
+import java.util.stream.Stream;
+import dev.lockstep.sync.internal.archive.ReplacementDetector;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.archive.BackupArchive;
@@ -48,7 +50,14 @@ public final class BackupSource implements AutoCloseable {
         return source.shards();
     }
 
-    private List<NodeAddress> nodesToReplicate() {
+    ReplacementDetector.Servers primaries() {
+List<Shard> shards = shards();
+return new ReplacementDetector.Servers(
+shards.stream().flatMap(shard -> Stream.ofNullable(shard.primary())).flatMap(primary -> Stream.ofNullable(primary.runId())).collect(Collectors.toSet()),
+shards.stream().flatMap(shard -> ShardNodes.replicationIds(shard).stream()).collect(Collectors.toSet()));
+}
+
+private List<NodeAddress> nodesToReplicate() {
         return shards().stream()
                 .flatMap(shard -> options.psyncName.nodeToReplicate(shard).stream())
                 .toList();
@@ -111,10 +120,7 @@ public final class BackupSource implements AutoCloseable {
                 // The URI without credentials and query options.
                 source.deployment().toString().replaceFirst("://[^/]*@", "://").replaceFirst("\\?[^#]*", ""),
                 identity.toString(),
-                identity::isSameAsStored,
-                shards().stream()
-                        .flatMap(shard -> ShardNodes.replicationIds(shard).stream())
-                        .collect(Collectors.toSet()));
+                identity::isSameAsStored, primaries().replicationIds());
         return BackupArchive.open(folder, descriptor, options.retention, now, options.listener::warning);
     }
 

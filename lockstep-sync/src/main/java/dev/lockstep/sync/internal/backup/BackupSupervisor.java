@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.backup;
 
+import dev.lockstep.sync.internal.archive.ReplacementDetector;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.archive.BackupArchive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
@@ -36,7 +37,8 @@ public final class BackupSupervisor {
     /** Detects flushes and other key losses at the source, and saves the moment before each loss under a name. */
     private final IncidentTracker incidents;
 
-    private final RecorderGroup recorders;
+    private final ReplacementDetector replacements;
+private final RecorderGroup recorders;
     /** Closes the open files from time to time, since only closed files are uploaded. */
     private final FileRotation rotation;
     /** Updates the folder's header, runs the uploader, and deletes expired files. */
@@ -61,6 +63,7 @@ public final class BackupSupervisor {
 
         this.momentLog = new MomentLog(archive);
         this.incidents = new IncidentTracker(archive.read());
+this.replacements = new ReplacementDetector(archive.lastRead());
         ShardRecorder.Context context = new ShardRecorder.Context(
                 archive,
                 options.snapshotInterval,
@@ -123,9 +126,14 @@ public final class BackupSupervisor {
             if (!once) {
                 tryMaintenance(this::finish);
             }
-        }
-        finish();
-    }
+}
+detectReplacement();
+finish();
+}
+
+private void detectReplacement() throws IOException, InterruptedException {
+replacements.check(archive.lastRead(), source.primaries(), options.listener::warning);
+}
 
     /** Syncs the last moments to disk, and uploads the last files. */
     private void finish() throws IOException, InterruptedException {
@@ -174,7 +182,7 @@ public final class BackupSupervisor {
         // Reset while a snapshot is pending, and also if the clock was set back.
         snapshotPendingAt =
                 recorders.haveCurrentSnapshots() && !snapshotPendingAt.isAfter(now) ? snapshotPendingAt : now;
-        return staleness.update(latest, now) && latest != null && latest.isAfter(snapshotPendingAt);
+        return staleness.update(latest, ReplacementDetector.staleReason(backup).orElse(null), now) && latest != null && latest.isAfter(snapshotPendingAt);
     }
 
     /** Rotates the files if that is due, and names the moments before key losses. */
@@ -239,9 +247,9 @@ public final class BackupSupervisor {
     private void runMaintenanceLoop() {
         try {
             while (true) {
-                long startMillis = clock.millis();
-                sleepAfterIteration(
-                        tryMaintenance(() -> maintenance.runOnce(uploader)) ? 2 * SECOND_MILLIS : 15 * SECOND_MILLIS,
+                tryMaintenance(this::detectReplacement);
+long startMillis = clock.millis();
+sleepAfterIteration(tryMaintenance(() -> maintenance.runOnce(uploader)) ? 2 * SECOND_MILLIS : 15 * SECOND_MILLIS,
                         startMillis);
             }
         } catch (InterruptedException e) {

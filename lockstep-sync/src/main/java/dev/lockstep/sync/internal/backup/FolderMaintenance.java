@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.backup;
 
+import java.nio.file.Files;
+import java.nio.file.FileStore;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.ClosedFileUploader;
 import dev.lockstep.sync.internal.archive.FileId;
@@ -19,13 +21,17 @@ import org.jspecify.annotations.Nullable;
 final class FolderMaintenance {
     private static final Duration CLOCK_SKEW_WARNING_THRESHOLD = Duration.ofMinutes(5);
 
-    private final ShardRecorder.Context context;
+    /** The room for writes that must remain on the disk, besides that for new snapshots. At most a tenth of the disk. */
+private static final long WRITE_RESERVE_BYTES = 1L << 30;
+
+private final ShardRecorder.Context context;
     private final MomentLog momentLog;
     private final boolean deletesExpired;
     private volatile Set<Path> activeRuns = Set.of();
     private volatile boolean mayDelete;
     private volatile @Nullable Duration clockAhead;
     private @Nullable BackupFolder lastRead;
+private Instant uploadedUntil = Instant.EPOCH;
 
     FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired) {
         this.context = context;
@@ -69,9 +75,10 @@ final class FolderMaintenance {
                 : Instant.EPOCH;
     }
 
-    /** Uploads files before it deletes any. If the upload fails, it still deletes, or the disk would fill up. */
-    void runOnce(ClosedFileUploader uploader) throws IOException, InterruptedException {
-        Pass pass = new Pass();
+    /** Uploads files before it deletes any. What could not be uploaded stays, as long as the disk has room. */
+void runOnce(ClosedFileUploader uploader) throws IOException, InterruptedException {
+uploadedUntil = uploader.uploadedUntil();
+Pass pass = new Pass();
         try {
             pass.updateHeader();
             uploader.compressAndUpload(pass.backup, pass.firstOpenId);
@@ -90,7 +97,13 @@ final class FolderMaintenance {
         pass.deleteExpired(/* isUploaded= */ false);
     }
 
-    /** One pass over the folder. The folder is read last, so that no other field is newer than that view. */
+    /** A snapshot takes twice its size while it arrives. */
+private static boolean hasRoom(BackupFolder backup) throws IOException {
+FileStore disk = Files.getFileStore(backup.folder());
+return disk.getUsableSpace() > 2 * backup.latestSnapshotBytes() + Math.min(WRITE_RESERVE_BYTES, disk.getTotalSpace() / 10);
+}
+
+/** One pass over the folder. The folder is read last, so that no other field is newer than that view. */
     private final class Pass {
         private final Instant cutoff = retentionCutoff();
         /** Moment files with this or a later ID may still grow, so they are neither listed in the header nor uploaded. */
@@ -112,14 +125,25 @@ final class FolderMaintenance {
             if (!wasAllowedToDelete || lastRead != backup) { // if lastRead differs, onSlowUpload has run a newer pass
                 return;
             }
-            for (Path run : Retention.deleteExpired(backup, cutoff, protectedRuns)) {
-                String text = "Deleted the expired backup data in " + run;
-                if (isUploaded) {
-                    context.events().accept(text);
-                } else {
-                    context.warnings().accept(text + ", possibly before all its files were uploaded");
-                }
-            }
-        }
+            Instant safeCutoff = isUploaded || cutoff.isBefore(uploadedUntil) ? cutoff : uploadedUntil;
+for (Path run : Retention.deleteExpired(backup, safeCutoff, protectedRuns)) {
+context.events().accept("Deleted the expired backup data in " + run);
+}
+if (safeCutoff.isBefore(cutoff)) {
+makeRoom(safeCutoff);
+}
+}
+
+/** Deletes the oldest expired runs that are not uploaded. A full disk would stop the backup, which costs newer writes. */
+private void makeRoom(Instant safeCutoff) throws IOException {
+for (Instant next : Retention.cutoffsBetween(backup, safeCutoff, cutoff)) {
+if (hasRoom(backup)) {
+return;
+}
+for (Path run : Retention.deleteExpired(context.archive().read(), next, protectedRuns)) {
+context.warnings().accept("Deleted the expired backup data in " + run + " before it was uploaded, because the disk is nearly full. Repair the upload, or free disk space");
+}
+}
+}
     }
 }

@@ -53,7 +53,7 @@ final class IncidentTracker {
     /** Outside that window, only one in this many moments is replayed. */
     static final int REPLAY_STRIDE = 30;
 
-    private static final String BEFORE_CLEAN_UP_PREFIX = "before-cleanup";
+    
     private static final String NO_MOMENT_SUFFIX = ", and the backup has no earlier restore point";
 
     /**
@@ -114,7 +114,7 @@ final class IncidentTracker {
         Instant lastLoss = backup.namedMoments().stream()
                 .flatMap(namedMoment -> Stream.ofNullable(namedMoment.incident())
                         .filter(incident ->
-                                incident.lostMostKeys() || namedMoment.name().startsWith(BEFORE_CLEAN_UP_PREFIX)))
+                                incident.lostMostKeys() || namedMoment.name().startsWith(RecordedIncident.BEFORE_CLEAN_UP_PREFIX)))
                 .map(RecordedIncident::time)
                 .max(Comparator.naturalOrder())
                 .orElse(Instant.MIN);
@@ -175,7 +175,7 @@ final class IncidentTracker {
         if (before.isPresent()) {
             storeNamedMoment(
                     backup,
-                    MomentLog.timestampedName(BEFORE_CLEAN_UP_PREFIX, loss.time()),
+                    MomentLog.timestampedName(RecordedIncident.BEFORE_CLEAN_UP_PREFIX, loss.time()),
                     before.get(),
                     new RecordedIncident(
                             loss.time(), "A restore has removed its temporary keys", false, LossCandidate.LAST));

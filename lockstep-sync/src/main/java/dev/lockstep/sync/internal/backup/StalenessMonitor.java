@@ -13,8 +13,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Maintains a backup's {@link StaleMarkerFile}. A backup is stale if its source no longer gets the application's writes: the application
- * uses another primary, or the source is the target of a sync that has stopped. The backup continues regardless, since other clients may
- * still write there. Confined to one thread.
+ * uses another primary, another server has taken the source's address, or the source is the target of a sync that has stopped. The backup
+ * continues regardless, since other clients may still write there. Confined to one thread.
  */
 final class StalenessMonitor implements AutoCloseable {
 
@@ -42,11 +42,12 @@ final class StalenessMonitor implements AutoCloseable {
      * Writes the marker if the backup is stale. Deletes it once there is a restore point from after the source was found fresh again.
      *
      * @param latestRestorable the latest restorable time recorded by this process; null if there is none yet
+     * @param replacedReason null unless another server has replaced the source
      * @return false if the verdict is still pending
      */
-    boolean update(@Nullable Instant latestRestorable, Instant now) throws InterruptedException {
+    boolean update(@Nullable Instant latestRestorable, @Nullable String replacedReason, Instant now) throws InterruptedException {
         String stoppedCopyReason = stoppedCopyDetector.poll(now);
-        String reason = stoppedCopyReason != null ? stoppedCopyReason : Objects.toString(abandonment.problem(), null);
+        String reason = stoppedCopyReason != null ? stoppedCopyReason : Objects.toString(abandonment.problem(), replacedReason);
         try {
             if (reason != null) {
                 freshSince = null;

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
  * or backup of the target needs them to replay the final rename.
  *
  * @param sharded whether the target is a cluster
- * @param stagesAllKeys whether every key is staged, so that the target's existing keys stay untouched ({@code --existing keep})
+ * @param stagesAllKeys whether every key is staged, so that clients see no replayed command, and existing keys can stay untouched
  * @param sharedSlots the source slots in which several shards have keys
  * @param includesTempKeys whether the files come from the target of a copy, and have values that this copy built under temporary metadata
  *     keys
@@ -35,7 +35,7 @@ public record Staging(boolean sharded, boolean stagesAllKeys, BitSet sharedSlots
 
     /** Why a key is staged. */
     public enum Kind {
-        /** The key is renamed at the end of the load, and only if the target lacks it. */
+        /** The key is renamed at the end of the load. */
         MISSING(':'),
         /** Another shard may hold a key of this name. */
         SHARED('+'),

@@ -191,7 +191,7 @@ final class FilePass {
     }
 
     /**
-     * With {@code --existing keep}, a load builds its keys under temporary (staged) names. This emulates SWAPDB on the staged keys only,
+     * A load normally builds its keys under temporary (staged) names. This emulates SWAPDB on the staged keys only,
      * since the real command would also swap the target's existing keys. Returns whether it handled the command.
      */
     private boolean trySwapStagedKeys(RespCommand command, AofCommandApplier applier)

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.load;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
+import java.util.Arrays;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -36,7 +37,7 @@ final class FunctionLibraryLoader {
     private final Existing existing;
     private Map<String, byte[]> librariesToLoad = new LinkedHashMap<>();
 
-    /** FLUSH, REPLACE or APPEND; null to skip FUNCTION RESTORE. */
+    /** FLUSH or APPEND; null to skip FUNCTION RESTORE. */
     private @Nullable String restorePolicy;
 
     FunctionLibraryLoader(CopyContext context) {
@@ -45,8 +46,8 @@ final class FunctionLibraryLoader {
     }
 
     /**
-     * Decides which libraries to load, and with which FUNCTION RESTORE policy. KEEP adds only the missing libraries. FAIL adds the files'
-     * libraries to the target's, overwriting those with the same name. The other policies replace all libraries of the target.
+     * Decides which libraries to load, and with which FUNCTION RESTORE policy. KEEP adds only the missing libraries. FAIL does so too, but
+     * refuses a target that has other code under one of their names. The other policies replace all libraries of the target.
      *
      * @param librariesByServer for each server, the libraries that exist at the end of its files
      * @throws OperatorNeededException if the target will refuse the libraries
@@ -82,6 +83,9 @@ final class FunctionLibraryLoader {
             return;
         }
         boolean replacesAll = existing != Existing.FAIL;
+if (!replacesAll) {
+requireSameCode(targetLibraries);
+}
         // No dry run is needed if there is nothing to add or remove.
         String error = librariesToLoad.isEmpty() && (!replacesAll || targetLibraries.isEmpty())
                 ? null
@@ -115,14 +119,23 @@ final class FunctionLibraryLoader {
                     + " in the files");
             restorePolicy = "FLUSH";
         } else if (!librariesToLoad.isEmpty()) {
-            restorePolicy = replacesAll ? "FLUSH" : "REPLACE";
+            restorePolicy = replacesAll ? "FLUSH" : "APPEND";
         } else if (replacesAll && atTarget == null) {
             warn("The files contain no function libraries. Any libraries on the target are kept,"
                     + " because the target user is not allowed to list them");
         }
     }
 
-    private void selectMissingLibraries(TargetNodes primaries, Map<String, byte[]> atTarget)
+    private void requireSameCode(Map<String, byte[]> atTarget) {
+Map<String, byte[]> differing = new LinkedHashMap<>(atTarget);
+differing.entrySet().removeIf(library -> Arrays.equals(library.getValue(), librariesToLoad.getOrDefault(library.getKey(), library.getValue())));
+if (!differing.isEmpty()) {
+throw new OperatorNeededException("The target has other code than the files for the function libraries " + names(differing)
++ ". To keep the target's, use --existing keep. To overwrite them, use --existing replace");
+}
+}
+
+private void selectMissingLibraries(TargetNodes primaries, Map<String, byte[]> atTarget)
             throws RetryLaterException, InterruptedException {
         Map<String, byte[]> missing = new LinkedHashMap<>();
         for (Map.Entry<String, byte[]> library : librariesToLoad.entrySet()) {

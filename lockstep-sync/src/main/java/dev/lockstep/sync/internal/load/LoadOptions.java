@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.load;
 
+import dev.lockstep.sync.internal.memory.FitRequirement;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;
@@ -12,7 +13,8 @@ import java.util.OptionalLong;
  * @param salvages whether damaged files are loaded up to the damage
  * @param allowsEviction whether the target may evict keys during the load
  * @param ignoresMemory whether to continue although the data exceeds the target's {@code maxmemory}
- * @param requiresFit whether to refuse data that may exceed it
+ * @param fit when to refuse data that may exceed it
+ * @param replaysInPlace whether commands are replayed under the final key names, where clients see them
  */
 public record LoadOptions(
         OptionalLong asOfMillis,
@@ -20,7 +22,8 @@ public record LoadOptions(
         boolean salvages,
         boolean allowsEviction,
         boolean ignoresMemory,
-        boolean requiresFit) {
+        FitRequirement fit,
+ boolean replaysInPlace) {
 
     public static LoadOptions forBackup(OptionalLong asOfMillis) {
         return strict(asOfMillis, /* isSingleSource= */ true);
@@ -32,22 +35,26 @@ public record LoadOptions(
     }
 
     private static LoadOptions strict(OptionalLong asOfMillis, boolean isSingleSource) {
-        return new LoadOptions(asOfMillis, isSingleSource, false, false, false, false);
+        return new LoadOptions(asOfMillis, isSingleSource, false, false, false, FitRequirement.IF_DELETING, false);
     }
 
     public LoadOptions withSalvage(boolean salvage) {
-        return new LoadOptions(asOfMillis, isSingleSource, salvage, allowsEviction, ignoresMemory, requiresFit);
+        return new LoadOptions(asOfMillis, isSingleSource, salvage, allowsEviction, ignoresMemory, fit, replaysInPlace);
     }
 
     public LoadOptions withEviction(boolean allow) {
-        return new LoadOptions(asOfMillis, isSingleSource, salvages, allow, ignoresMemory, requiresFit);
+        return new LoadOptions(asOfMillis, isSingleSource, salvages, allow, ignoresMemory, fit, replaysInPlace);
     }
 
     public LoadOptions ignoringMemory(boolean ignore) {
-        return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignore, requiresFit);
+        return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignore, fit, replaysInPlace);
     }
 
     public LoadOptions requiringFit(boolean require) {
-        return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignoresMemory, require);
-    }
+        return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignoresMemory, require ? FitRequirement.ALWAYS : FitRequirement.NEVER, replaysInPlace);
+}
+
+public LoadOptions replayingInPlace(boolean inPlace) {
+return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignoresMemory, fit, inPlace);
+}
 }

@@ -123,7 +123,7 @@ public final class LoadRun {
                     throw e;
                 }
                 removeLoaded(loader, unfinishedMarker, context);
-                throw new SyncException(
+throw new SyncException(
                         e.getMessage()
                                 + ".\nThe keys loaded so far were deleted, so the target has none of the selected keys",
                         e);
@@ -144,12 +144,12 @@ public final class LoadRun {
     }
 
     /**
-     * Acquires the lease, which a server at its maxmemory refuses to store. A killed load with {@code --existing keep} may have filled the
-     * server with temporary keys. So a load in that mode removes them without the lease, and tries once more.
+     * Acquires the lease, which a server at its maxmemory refuses to store. A killed load may have filled the server with temporary
+     * keys. So this removes them without the lease, and tries once more.
      */
     private LeaseKeeper acquireLease(TargetLoader loader, CopyContext context, boolean writesData)
             throws RetryLaterException, InterruptedException {
-        for (boolean mayClean = writesData && options.existing == Existing.KEEP; ; mayClean = false) {
+        for (boolean mayClean = writesData; ; mayClean = false) {
             try {
                 return LeaseKeeper.start(context);
             } catch (OperatorNeededException e) {
@@ -159,10 +159,7 @@ public final class LoadRun {
                 if (!mayClean) {
                     throw new OperatorNeededException(
                             withoutFullStop(e) + ". Raise the target's maxmemory, or delete keys"
-                                    + (writesData && options.existing == Existing.KEEP
-                                            ? ""
-                                            : ". If an earlier load with --existing keep was killed, run that command"
-                                                    + " again to remove its temporary keys"),
+                                    + (writesData ? "" : ". If an earlier load was killed, run that command again to remove its temporary keys"),
                             e);
                 }
             }
@@ -170,7 +167,7 @@ public final class LoadRun {
                 // Delete only while no other process holds the lease. recordsConnection() leads to the owner of slot
                 // 0, which stores the lease.
                 context.lease().awaitNoOwner(primaries.recordsConnection());
-                loader.removeLeftovers(primaries, bytes -> context.lease().awaitNoOwner(primaries.recordsConnection()));
+                loader.removeStagedKeys(primaries, bytes -> context.lease().awaitNoOwner(primaries.recordsConnection()));
             }
         }
     }
@@ -182,8 +179,10 @@ public final class LoadRun {
     private static void removeLoaded(TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, CopyContext context)
             throws RetryLaterException, InterruptedException {
         try (TargetNodes primaries = context.connect()) {
-            loader.removeSelected(primaries, bytes -> {});
-            unfinishedMarker.clear(primaries);
+            if (loader.hasWrittenFinalNames()) {
+loader.removeSelected(primaries, bytes -> {});
+}
+unfinishedMarker.clear(primaries);
         }
     }
 
@@ -211,8 +210,8 @@ public final class LoadRun {
     }
 
     /**
-     * Checks that the target can take the files. It changes no user data, but before a real load with {@code --existing keep} it deletes
-     * the leftovers of an earlier load.
+     * Checks that the target can take the files. It changes no user data, but before a real load it deletes the leftovers of an earlier
+     * one.
      *
      * @return the number of keys in the target, without the lease and the unfinished marker
      */
@@ -235,10 +234,13 @@ public final class LoadRun {
             unfinishedMarker.checkForKeep();
         }
         reporter.beginPhase(LoadListener.Phase.CHECK, loader.files().totalBytes());
-        if (writesData && options.existing == Existing.KEEP) {
-            loader.removeLeftovers(
-                    primaries, progressSink(primaries, leaseKeeper)); // they would count against the free memory
-        } else if (options.existing == Existing.KEEP) {
+        // A load with --existing keep sets no marker.
+boolean mayHaveLeftovers = options.existing == Existing.KEEP || (unfinishedMarker.existedAtStart() && options.existing != Existing.WIPE);
+if (mayHaveLeftovers && writesData) {
+// They would count against the free memory.
+loader.removeLeftovers(primaries, progressSink(primaries, leaseKeeper));
+loader.removeStagedKeys(primaries, progressSink(primaries, leaseKeeper));
+} else if (mayHaveLeftovers) {
             loader.warnOfLeftovers(primaries, progressSink(primaries, leaseKeeper));
         }
         byte[] reserve = new byte[RESERVE_BYTES];
@@ -271,7 +273,7 @@ public final class LoadRun {
                 new TargetStore(primaries).deleteCopyRecords(); // a stopped copy must not resume on other data
                 if (options.existing == Existing.WIPE) {
                     new ExistingKeys(primaries, context).wipe();
-                } else if (options.existing == Existing.REPLACE || (attempt > 1 && options.existing != Existing.KEEP)) {
+                } else if (options.existing == Existing.REPLACE || (options.existing == Existing.FAIL && loader.hasWrittenFinalNames())) {
                     loader.removeSelected(primaries, progressSink(primaries, leaseKeeper));
                 }
                 if (options.existing != Existing.KEEP) {
@@ -280,13 +282,15 @@ public final class LoadRun {
                 if (attempt > 1 || options.existing != Existing.KEEP) {
                     loader.removeLeftovers(primaries, progressSink(primaries, leaseKeeper));
                 }
-                long expired = loader.load(primaries, progressSink(primaries, leaseKeeper));
+                ConcurrentWrites concurrentWrites = new ConcurrentWrites();
+long expired = loader.load(primaries, options.existing == Existing.KEEP ? keptKeys : concurrentWrites, progressSink(primaries, leaseKeeper));
                 awaitReplicas(primaries, context);
                 leaseKeeper.throwIfFailed();
                 if (options.existing != Existing.KEEP) {
                     unfinishedMarker.clear(primaries);
                 }
-                keptKeys.summary(true).ifPresent(reporter::warn);
+                concurrentWrites.requireNone();
+keptKeys.summary(true).ifPresent(reporter::warn);
                 return loader.files().toResult(expired, releaseAndCountKeys(primaries, leaseKeeper));
             } catch (RetryLaterException e) {
                 if (e.code() == ErrorCode.OOM) {

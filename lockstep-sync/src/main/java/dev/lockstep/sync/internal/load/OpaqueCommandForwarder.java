@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.load;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
@@ -131,9 +132,9 @@ final class OpaqueCommandForwarder {
 
     private static OperatorNeededException stagingUnsupported(RespCommand args) {
         return new OperatorNeededException(args.name()
-                + " needs the real key names, but this load first writes keys under temporary names (as"
-                + " --existing keep does). Load the files into a"
-                + " spare server, and then load that server's RDB snapshot into the target");
+                + " needs the real key names, but the load builds keys under temporary names. If no client uses the target, add"
++ " --in-place, which does not work with --existing keep. Otherwise load the files into a spare server that way, and then"
++ " load that server's RDB snapshot into the target");
     }
 
     private List<byte[]> requireKeys(RespCommand args) throws RetryLaterException, InterruptedException {
@@ -162,7 +163,7 @@ final class OpaqueCommandForwarder {
         }
         if (selectedCount < keys.size()
                 || context.selection().mapping().renamesKeys()
-                || (keys.isEmpty() && !selection.isAll())) {
+                || (keys.isEmpty() && !selection.withStaging(Staging.NONE).isAll())) {
             throw new OperatorNeededException(args.name()
                     + " may write keys that are excluded or renamed. Load only this AOF, unfiltered, into"
                     + " a standalone server, and then sync from that server");
@@ -188,7 +189,8 @@ final class OpaqueCommandForwarder {
         if (slot < 0) {
             return;
         }
-        if (!areNamesUnchanged(keysOfScript(args))) {
+        // A script may also write keys that it does not declare.
+if (!areNamesUnchanged(keysOfScript(args)) || (keysOfScript(args).isEmpty() && !selection.isAll())) {
             throw stagingUnsupported(args);
         }
         context.warnings()

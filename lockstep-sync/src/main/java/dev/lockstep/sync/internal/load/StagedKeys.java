@@ -17,10 +17,10 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * Renames, moves and deletes the keys that a load has built under temporary (staged) names, which protect the target's existing keys and
- * other shards' keys. Each operation scans the target. Confined to one thread.
+ * Renames, moves and deletes the keys that a load has built under temporary (staged) names, which clients do not see, and which protect
+ * the keys of the target and of other shards. Each operation scans the target. Confined to one thread.
  *
- * <p>A staged name contains the key's final name and a kind: MISSING for a key that is added only if the target lacks it, SHARED for a key
+ * <p>A staged name contains the key's final name and a kind: MISSING for a key that is published at the end of the load, SHARED for a key
  * in a slot that several source shards have keys in, PART for a temporary key found in the files, and SWAPPED during
  * {@link #swapDatabases}. A database of -1 stands for all databases.
  */
@@ -107,7 +107,13 @@ final class StagedKeys {
                 kept);
     }
 
-    /**
+    /** Gives each MISSING key its final name, in place of any key that a client has created meanwhile. */
+void publishOverwriting() throws RetryLaterException, InterruptedException {
+forEachStagedKey(-1, kind -> kind == Staging.Kind.MISSING, (database, stagedName, finalName) -> List.of(
+Staging.kindOf(finalName) == null ? RespCommand.of(ascii("RENAME"), stagedName, finalName) : unlink(stagedName)));
+}
+
+/**
      * Emulates SWAPDB for the staged keys only. The first database's keys move under SWAPPED names, so that they do not collide with the
      * second's.
      */

@@ -41,8 +41,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Keys that must not overwrite others are <em>staged</em>: built under temporary names and then renamed. That applies to the keys of a
  * <em>shared slot</em>, in which several source shards have keys because it was migrating.
  *
- * <p>With {@code --existing keep}, which adds only the keys that the target lacks, all keys are staged, and then <em>published</em> with
- * RENAMENX. To fit into the target's memory, such a load may run in several <em>rounds</em>, each replaying a part of the missing keys.
+ * <p>If the files have commands, all keys are staged, and <em>published</em> when they are complete, so that no client sees an old state.
+ * The same goes for {@code --existing keep}, which adds only the keys that the target lacks. To fit into the target's memory, such a load
+ * may run in several <em>rounds</em>, each replaying a part of the missing keys.
  */
 final class TargetLoader {
 
@@ -84,6 +85,9 @@ final class TargetLoader {
     private int lastPublishedRound = -1;
     private long expiredInFinishedRounds;
 
+/** Whether any attempt has written keys under their final names. */
+private boolean hasWrittenFinalNames;
+
     TargetLoader(CopyContext context, LoadFiles files, LoadOptions loadOptions, KeptKeyReporter keptKeys) {
         this.keptKeys = keptKeys;
         this.flushDetector = new FlushDetector(context);
@@ -101,15 +105,21 @@ final class TargetLoader {
         return files;
     }
 
-    /**
+    boolean hasWrittenFinalNames() {
+return hasWrittenFinalNames;
+}
+
+/**
      * Changes no data. Must precede {@link #load}.
      *
      * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
      */
     MemoryPlan check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         BitSet sharedSlots = assignSelections(primaries, progress);
-        staging = new Staging(primaries.isSharded(), context.options().existing == Existing.KEEP, sharedSlots, false);
-        if (staging.stagesAllKeys()) {
+        boolean keepsExistingKeys = context.options().existing == Existing.KEEP;
+boolean hidesHistory = hasCommands && !loadOptions.replaysInPlace();
+staging = new Staging(primaries.isSharded(), keepsExistingKeys || hidesHistory, sharedSlots, false);
+if (keepsExistingKeys) {
             missingKeys = findMissing(primaries, progress);
         }
         try {
@@ -213,7 +223,7 @@ final class TargetLoader {
                 context,
                 loadOptions.allowsEviction(),
                 loadOptions.ignoresMemory(),
-                loadOptions.requiresFit());
+                loadOptions.fit(), staging.stagesAllKeys());
         TargetCheck check = newCheck(primaries, memory);
         Map<VerifiedServerData, Map<String, byte[]>> librariesByServer = new ConcurrentHashMap<>();
         List<List<VerifiedServerData>> groups = groups();
@@ -233,15 +243,14 @@ final class TargetLoader {
         if (staging.stagesAllKeys() || !staging.sharedSlots().isEmpty()) {
             check.requireKeyCommands("RENAMENX KEY");
         }
-        if (!staging.sharedSlots().isEmpty()) {
-            check.requireKeyCommands("RENAME KEY");
-        }
+        if (!staging.sharedSlots().isEmpty() || (staging.stagesAllKeys() && overwritesKeys())) {
+check.requireKeyCommands("RENAME KEY");
+}
         check.finish(expiries, !staging.isNone());
-        if (!context.selection().isAll()
-                && !(missingKeys == null ? check.loadsAnyKey() : missingKeys.selectsAnyKey())) {
-            context.warnings()
-                    .accept("No key in the files matches the filters. Check --include, --exclude and" + " --databases");
-        }
+        if (!context.selection().withoutMapping().isAll()
+&& !(missingKeys == null ? check.loadsAnyKey() : missingKeys.selectsAnyKey())) {
+throw new OperatorNeededException("No key in the files matches the filters. Check --include, --exclude and --databases");
+}
         memoryPlan = memory.plan(
                 memory.isLimited() && check.canBuildCollections(), missingKeys == null || missingKeys.isComplete());
         libraries.check(
@@ -251,7 +260,11 @@ final class TargetLoader {
                         .toList());
     }
 
-    private TargetCheck newCheck(TargetNodes primaries, TargetMemory memory)
+    private boolean overwritesKeys() {
+return context.options().existing == Existing.REPLACE || context.options().existing == Existing.WIPE;
+}
+
+private TargetCheck newCheck(TargetNodes primaries, TargetMemory memory)
             throws RetryLaterException, InterruptedException {
         long heapBytes = Runtime.getRuntime().maxMemory() / 8 / runner.threadsFor(groups().size());
         return new TargetCheck(
@@ -292,8 +305,13 @@ final class TargetLoader {
                 .run(server);
     }
 
-    /** Makes one attempt to load the files. Returns how many of their keys had already expired. */
-    long load(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+    /**
+     * Makes one attempt to load the files. Returns how many of their keys had already expired.
+     *
+     * @param occupied receives the keys that are not loaded because a client has created them since the check
+     */
+long load(TargetNodes primaries, TargetKeyScan.PageHandler occupied, ProgressSink progress) throws RetryLaterException, InterruptedException {
+hasWrittenFinalNames |= !staging.stagesAllKeys();
         if (missingKeys == null) {
             awaitLazyFree(primaries, progress);
             flushDetector.reset();
@@ -326,22 +344,32 @@ final class TargetLoader {
             if (!loadOptions.allowsEviction() || round == memoryPlan.rounds() - 1) {
                 checkEvictions(primaries, evictedBefore);
             }
-            if (missingKeys != null) {
-                flushDetector.requireNoFlush(primaries); // after a flush, a staged key may lack its earlier writes
-                // A repeated round finds the keys that it published before, which must not be reported as the target's
-                // own.
-                TargetKeyScan.PageHandler occupied =
-                        round > lastPublishedRound ? keptKeys : (primary, database, keys) -> {};
-                lastPublishedRound = Math.max(lastPublishedRound, round);
-                new StagedKeys(primaries, staging, progress).publish(missingKeys::mayBeMissing, occupied);
-            }
+            if (staging.stagesAllKeys()) {
+flushDetector.requireNoFlush(primaries); // after a flush, a staged key may lack its earlier writes
+publish(round, primaries, occupied, progress);
+}
             expiredInFinishedRounds += expiries.expiredCount();
         }
         flushDetector.requireNoFlush(primaries);
         return expiredInFinishedRounds + (missingKeys == null ? 0 : missingKeys.skippedAsExpired());
     }
 
-    private void loadRound(int round, TargetNodes primaries, ProgressSink progress)
+    private void publish(int round, TargetNodes primaries, TargetKeyScan.PageHandler occupied, ProgressSink progress) throws RetryLaterException, InterruptedException {
+hasWrittenFinalNames = true;
+StagedKeys staged = new StagedKeys(primaries, staging, progress);
+if (overwritesKeys()) {
+staged.publishOverwriting();
+} else if (missingKeys == null) {
+staged.publish(key -> true, occupied);
+} else {
+// A repeated round finds the keys that it published before, which are not the target's own.
+boolean isRepeated = round <= lastPublishedRound;
+lastPublishedRound = Math.max(lastPublishedRound, round);
+staged.publish(missingKeys::mayBeMissing, isRepeated ? (primary, database, keys) -> {} : occupied);
+}
+}
+
+private void loadRound(int round, TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         // Commands may temporarily need more memory than their keys do in the end, and a memory guard sees only its
         // own thread's writes.
@@ -412,14 +440,18 @@ final class TargetLoader {
     }
 
     /** Removes the temporary keys that this load, or an earlier one, has left. */
-    void removeLeftovers(TargetNodes primaries, ProgressSink progress)
-            throws RetryLaterException, InterruptedException {
-        new LargeValueWriter(primaries, context.selection()).removeLeftovers(slot -> true);
-        boolean usesStaging = !staging.isNone() || context.options().existing == Existing.KEEP;
-        if (usesStaging && new StagedKeys(primaries, staging, progress).removeAll() > 0) {
-            awaitLazyFree(primaries, progress);
-        }
-    }
+void removeLeftovers(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+new LargeValueWriter(primaries, context.selection()).removeLeftovers(slot -> true);
+if (!staging.isNone()) {
+removeStagedKeys(primaries, progress);
+}
+}
+
+void removeStagedKeys(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+if (new StagedKeys(primaries, staging, progress).removeAll() > 0) {
+awaitLazyFree(primaries, progress);
+}
+}
 
     void warnOfLeftovers(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.memory;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
+import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -26,7 +27,7 @@ import java.util.stream.Stream;
  * estimates.
  *
  * <p>A dry run supplies a lower bound and a generous estimate, each for the peak and for the final size of the data. The load is refused if
- * even the lower bound does not fit. If only the estimate does not fit, the user gets a warning, or on request a refusal.
+ * even the lower bound does not fit. If only the estimate does not fit, the {@link FitRequirement} decides.
  * Both figures include the growth of the replication backlog.
  *
  * <p>The plan says whether files may be loaded in parallel, and which primaries are <em>guarded</em>: monitored during the load, to keep a
@@ -75,7 +76,7 @@ public final class TargetMemory {
     private final CopyContext context;
     private final boolean allowsEviction;
     private final boolean ignoresMemory;
-    private final boolean requiresFit;
+    private final FitRequirement fit;
     private final boolean keepsExistingKeys;
 
     /** Whether applications may use other keys of the target during the load. */
@@ -97,14 +98,13 @@ public final class TargetMemory {
             TargetNodes primaries,
             CopyContext context,
             boolean allowsEviction,
-            boolean ignoresMemory,
-            boolean requiresFit)
+            boolean ignoresMemory, FitRequirement fit, boolean renamesKeys)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
         this.context = context;
         this.allowsEviction = allowsEviction;
         this.ignoresMemory = ignoresMemory;
-        this.requiresFit = requiresFit && !ignoresMemory;
+        this.fit = ignoresMemory ? FitRequirement.NEVER : fit;
         this.keepsExistingKeys = context.options().existing == Existing.KEEP;
         this.targetMayBeInUse =
                 keepsExistingKeys || (!context.selection().isAll() && context.options().existing != Existing.WIPE);
@@ -120,7 +120,7 @@ public final class TargetMemory {
                 limitedNodes.put(
                         primary.address(), LimitedNode.of(primary, facts, probeKey, context.targetFormat(), evicts));
                 if (facts.unallocatedBacklogBytes() > 0) {
-                    BacklogGrowth backlog = new BacklogGrowth(keepsExistingKeys);
+                    BacklogGrowth backlog = new BacklogGrowth(renamesKeys);
                     backlog.addDeletions(context.options().existing == Existing.REPLACE ? facts.keyCount() : 0);
                     backlogs.put(primary.address(), backlog);
                 }
@@ -219,8 +219,7 @@ public final class TargetMemory {
             ServerFacts facts,
             MemoryEstimate estimate,
             long sumOfPeaks,
-            BacklogGrowth backlog,
-            FreeMemory free) {
+            BacklogGrowth backlog, FreeMemory free) throws RetryLaterException, InterruptedException {
         if (estimate.minPeakBytes() > free.maxBytes && estimate.estimatedFinalBytes() <= free.estimatedBytes) {
             warn("The final data set would fit on the target, but its peak size while the AOF commands are replayed"
                     + " would not. Load the files into a larger spare server first, and then load that server's RDB"
@@ -274,7 +273,7 @@ public final class TargetMemory {
     }
 
     private void warnOrRefuse(
-            ServerFacts facts, long minBytes, long estimatedBytes, long backlogBytes, FreeMemory free) {
+            ServerFacts facts, long minBytes, long estimatedBytes, long backlogBytes, FreeMemory free) throws RetryLaterException, InterruptedException {
         if (estimatedBytes <= Math.max(0, free.estimatedBytes)) {
             return;
         }
@@ -297,12 +296,23 @@ public final class TargetMemory {
         reportDoubt(text);
     }
 
-    private void reportDoubt(String text) {
-        if (requiresFit) {
-            throw new OperatorNeededException(text + ". Omit --require-fit to try anyway");
-        }
-        warn(text);
-    }
+    private void reportDoubt(String text) throws RetryLaterException, InterruptedException {
+if (fit == FitRequirement.ALWAYS) {
+throw new OperatorNeededException(text + ". To try anyway, use --no-require-fit");
+}
+if (fit == FitRequirement.IF_DELETING && deletesKeys()) {
+throw new OperatorNeededException(text + ". The load deletes the target's keys first, so a failure would lose them. To take that risk, use --no-require-fit");
+}
+warn(text);
+}
+
+private boolean deletesKeys() throws RetryLaterException, InterruptedException {
+return switch (context.options().existing) {
+case WIPE -> primaries.keyCount() > MetadataKeys.LEASE_KEY_COUNT;
+case REPLACE -> new TargetSweep(primaries, SlotSets.all(), context.selection()).hasKeys();
+case FAIL, KEEP -> false;
+};
+}
 
     static String advice(boolean suggestsEviction) {
         return "Raise its maxmemory, or select fewer keys"

@@ -23,7 +23,7 @@ public final class SourceChecks {
 
     /**
      * Checks that the replication backlog fits into {@code maxmemory}. A server without replicas allocates the backlog when the copy
-     * connects. The check fails only if the server would then refuse writes; if it would evict keys as configured, the result is a warning.
+     * connects. The check fails if the server would then refuse writes, or evict keys although it has never done so.
      *
      * @param ignored whether the user chose to start anyway
      */
@@ -46,15 +46,13 @@ public final class SourceChecks {
                         ? "Raise"
                         : "Lower repl-backlog-size to " + (suggestedBacklogBytes >> 10) + "kb, or raise")
                 + " maxmemory to more than " + (((usedBytes + backlogBytes) >> 20) + 1) + "mb";
-        // It is also only a warning if the backlog exists already, or if the server evicts anyway and the backlog is
-        // at most 1% of its limit.
-        boolean hasBacklog = server.number("repl_backlog_active") == 1;
-        boolean isNegligible =
-                server.mayEvict() && server.number("evicted_keys") > 0 && backlogBytes <= limitBytes / 100;
-        return Optional.of(
-                ignored || makesRoom || hasBacklog || isNegligible
-                        ? new Finding(Weight.WARNING, message, advice)
-                        : new Finding(Weight.FAILS, message, advice + ". To start anyway, add --ignore-source-memory"));
+        // It is only a warning if the backlog exists already, or if the server evicts anyway and can spare the memory.
+boolean hasBacklog = server.number("repl_backlog_active") == 1;
+boolean evictsAnyway = server.mayEvict() && server.number("evicted_keys") > 0;
+return Optional.of(
+ignored || hasBacklog || (evictsAnyway && (makesRoom || backlogBytes <= limitBytes / 100))
+? new Finding(Weight.WARNING, message, advice)
+: new Finding(Weight.FAILS, message, advice + ". To start anyway, add --ignore-source-memory"));
     }
 
     private static String describeWriteRefusal(ServerFacts server) {

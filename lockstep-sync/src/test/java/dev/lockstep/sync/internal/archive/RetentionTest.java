@@ -93,10 +93,7 @@ class RetentionTest {
                 .singleElement()
                 .matches(BackupFolder.NamedMoment::isPinned);
         assertThat(MadeBackup.data(MadeBackup.choice(folder).named("large", 0))).endsWith("large;");
-        assertThat(MadeBackup.choice(folder).latest().warnings())
-                .singleElement()
-                .asString()
-                .contains("large has 5,000");
+        assertThatThrownBy(MadeBackup.choice(folder)::latest).hasMessageContainingAll("5,000 keys", "--until large");
 
         assertThatThrownBy(() -> Backup.release(folder, "small"))
                 .hasMessageContaining("The pinned restore point is large");

@@ -1,9 +1,12 @@
 package dev.lockstep.sync.internal.backup;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.sync.internal.archive.ClosedFileUploader;
 import dev.lockstep.sync.internal.archive.MadeBackup;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
@@ -12,6 +15,8 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.DisabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
 
 class FolderMaintenanceTest {
@@ -41,6 +46,38 @@ class FolderMaintenanceTest {
 
             tidying.setClockSkew(Duration.ZERO);
             tidying.runOnce(closed);
+            assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(2);
+        }
+    }
+
+    @Test
+    @DisabledOnOs(value = OS.WINDOWS, disabledReason = "Requires Linux or macOS: test")
+    void expiredRunsStayUntilTheyAreUploaded(@TempDir Path temp) throws Exception {
+        Path folder = temp.resolve("backup");
+        for (int day = 0; day < 5; day++) {
+            MadeBackup.night(folder, MadeBackup.START.plus(Duration.ofDays(day)), null, "day" + day);
+        }
+        List<String> warnings = new ArrayList<>();
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START.plus(Duration.ofDays(34)))) {
+            Clock clock = Clock.fixed(made.now, ZoneOffset.UTC);
+            FolderMaintenance tidying = new FolderMaintenance(
+                    new ShardRecorder.Context(
+                            made.archive, Duration.ofDays(1), clock, null, null, event -> {}, warnings::add),
+                    made.log,
+                    true);
+            Path online = temp.resolve("online");
+            List<String> upload = List.of("test", "-e", online.toString(), "-a");
+            ClosedFileUploader uploader = new ClosedFileUploader(
+                    made.folder, false, upload, Duration.ofHours(1), clock, tidying::onSlowUpload);
+            tidying.protectRuns(Set.of(), false);
+            tidying.setClockSkew(Duration.ZERO);
+
+            assertThatThrownBy(() -> tidying.runOnce(uploader)).isInstanceOf(IOException.class);
+            tidying.onSlowUpload("slow");
+            assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(5);
+
+            Files.createFile(online);
+            tidying.runOnce(uploader);
             assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(2);
         }
     }

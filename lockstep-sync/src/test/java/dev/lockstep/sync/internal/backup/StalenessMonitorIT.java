@@ -93,7 +93,7 @@ class StalenessMonitorIT implements BackupListener {
     private String reasonAfter(int seconds) throws InterruptedException {
         for (int i = 0; i < seconds; i++) {
             now = now.plusSeconds(1);
-            report.update(now, now);
+            report.update(now, null, now);
         }
         return BackupState.staleReason(folder).orElse("");
     }
@@ -107,7 +107,7 @@ class StalenessMonitorIT implements BackupListener {
             SyncSettings settings = copyOf(source).way(way).existing(Existing.WIPE);
             follow(settings).close();
             assertThat(reasonAfter(19)).isEmpty();
-            assertThat(report.update(now, now)).as("--once may end").isFalse();
+            assertThat(report.update(now, null, now)).as("--once may end").isFalse();
             Sync restarted = follow(settings);
             try (restarted) {
                 assertThat(reasonAfter(60)).isEmpty();
