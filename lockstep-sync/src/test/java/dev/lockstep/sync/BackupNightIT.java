@@ -3,6 +3,8 @@ package dev.lockstep.sync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.lockstep.sync.internal.archive.BackupFolder;
+import java.util.ArrayList;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
@@ -209,11 +211,15 @@ class BackupNightIT {
             assertThat(result.warnings()).anyMatch(text -> text.contains("Waiting up to"));
 
             giver.command("SET", "lockstep:load:{b}:nosuch:1", "left over");
-            assertThat(load.with(settings -> settings.include("nosuch:*"))
-                            .check()
-                            .warnings())
-                    .anyMatch(text -> text.contains("No key in the files matches"))
-                    .anyMatch(text -> text.contains("An interrupted restore or file import"));
+            List<String> warnings = new ArrayList<>();
+Load misspelt = load.with(settings -> settings.include("nosuch:*")).listener(new LoadListener() {
+@Override
+public void warning(String text) {
+warnings.add(text);
+}
+});
+assertThatThrownBy(misspelt::check).hasMessageContaining("No key in the files matches");
+assertThat(warnings).anyMatch(text -> text.contains("An interrupted restore or file import"));
         }
     }
 
@@ -334,7 +340,7 @@ class BackupNightIT {
     }
 
     @Test
-    void anUploadThatHangsDoesNotFillTheDisk() throws Exception {
+    void anUploadThatHangsKeepsTheExpiredRuns() throws Exception {
         Duration second = Duration.ofSeconds(1);
         try (LocalDeployment source =
                 LocalRedis.standalone().config("repl-diskless-sync-delay", "0").start()) {
@@ -351,11 +357,14 @@ class BackupNightIT {
                 try {
                     Awaitility.await().atMost(RunningBackup.BOUND).until(() -> {
                         source.primary().command("INCR", "count");
-                        return running.warnings.toString().contains("Deleted the expired backup data");
-                    });
-                } finally {
-                    Files.delete(hangs);
-                }
+                        return  BackupState.find(dir).isPresent() && BackupFolder.open(dir).runs().size() > 5;
+});
+assertThat(running.warnings).anyMatch(text -> text.contains("is blocking the upload"));
+} finally {
+Files.delete(hangs);
+}
+Path first = BackupFolder.open(dir).runs().get(0).folder();
+Awaitility.await().atMost(RunningBackup.BOUND).until(() -> Files.notExists(first));
             }
         }
     }

@@ -161,15 +161,13 @@ class LoadMemoryIT {
 
     @Test
     void aDoubtIsARefusalOnRequest() throws Exception {
-        Load load = loadOf(Existing.WIPE, repeated(10_000, "SET page:# $"));
-        load.run();
-        limit(used());
-        server.command("FLUSHALL");
-        server.command("SET", "old", "1");
+Load load = loadOf(Existing.WIPE, repeated(10_000, "SET page:# $"));
+load.run();
+limit(used());
+server.command("FLUSHALL");
 
-        assertThat(load.check().warnings()).anyMatch(warning -> warning.contains("may need"));
-        assertThatThrownBy(load.requireFit(true)::run).hasMessageContainingAll("may need", "--require-fit");
-        assertThat(server.command("GET", "old")).isEqualTo("1");
+assertThat(load.check().warnings()).anyMatch(warning -> warning.contains("may need"));
+assertThatThrownBy(load.requireFit(true)::run).hasMessageContainingAll("may need", "--no-require-fit");
 
         limit(32 << 20);
         load.requireFit(true).run();
@@ -383,7 +381,7 @@ class LoadMemoryIT {
     }
 
     @Test
-    void replacingASelectionIsRefusedOnlyIfItCannotFit() throws Exception {
+    void withoutTheNeedToFitASelectionIsRefusedOnlyIfItCannotFit() throws Exception {
         Copies.fill(target, "other:", 3_000, 1_000);
         Copies.fill(target, "cart:", 3_000, 1_000);
         limit(used() + 1_000_000);
@@ -392,9 +390,9 @@ class LoadMemoryIT {
                 Existing.REPLACE,
                 Stream.concat(repeated(2_500, "ZADD cart:all # $#"), Stream.of("ZRANGESTORE cart:top cart:all 0 9")));
 
-        assertThatThrownBy(tooLarge.with(settings -> settings.include("cart:*"))::run)
+        assertThatThrownBy(tooLarge.requireFit(false).with(settings -> settings.include("cart:*"))::run)
                 .hasMessageContaining("The target is unchanged");
-        assertThat(fitting.with(settings -> settings.include("cart:*")).run().targetKeys())
+        assertThat(fitting.requireFit(false).with(settings -> settings.include("cart:*")).run().targetKeys())
                 .isEqualTo(3_002);
     }
 

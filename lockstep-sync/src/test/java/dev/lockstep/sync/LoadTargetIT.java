@@ -275,7 +275,7 @@ class LoadTargetIT {
 
         assertRefused(with(Existing.WIPE, asUser(file, "~*", "-rpush")), "requires RPUSH");
         assertRefused(with(Existing.WIPE, asUser(file, "~*", "-pexpireat")), "requires PEXPIREAT");
-        assertRefused(with(Existing.WIPE, asUser(file, "~lockstep:*", "~a", "~b")), "requires SET");
+        assertRefused(with(Existing.WIPE, asUser(file, "~lockstep:*", "~a", "~b")), "requires RENAMENX");
 
         with(Existing.WIPE, asUser(file, "~*", "-flushall", "-restore", "-acl", "-discard"))
                 .run();

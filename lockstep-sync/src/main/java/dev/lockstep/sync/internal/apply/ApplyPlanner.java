@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.apply;
 
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.command.CommandAdapter;
 import dev.lockstep.sync.internal.command.CommandEffect;
 import dev.lockstep.sync.internal.command.CommandFilter;
@@ -379,7 +380,7 @@ public final class ApplyPlanner {
     private SlotCommand withConvertedPayload(SlotCommand command) {
         byte[] payload = command.args().bytes(3);
         byte[] key = command.args().bytes(1);
-        byte[] converted = convertPayload(payload, "the key '" + KeyText.abbreviate(key) + "'");
+        byte[] converted = convertPayload(payload, "the key '" + KeyText.abbreviate(Staging.finalNameOf(key)) + "'");
         return converted == payload
                 ? command
                 : new SlotCommand(command.type(), command.args().withArg(3, converted), command.slot());

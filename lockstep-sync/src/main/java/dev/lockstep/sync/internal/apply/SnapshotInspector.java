@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.apply;
 
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
@@ -186,7 +187,7 @@ public final class SnapshotInspector {
     /** Adds the key's name to an error. Snapshot damage stays the direct cause, since a new snapshot may fix it. */
     static OperatorNeededException errorForKey(int database, byte[] key, OperatorNeededException cause) {
         return new OperatorNeededException(
-                "The key '" + KeyText.abbreviate(key) + "' (database " + database + ") cannot be copied: "
+                "The key '" + KeyText.abbreviate(Staging.finalNameOf(key)) + "' (database " + database + ") cannot be copied: "
                         + cause.getMessage(),
                 cause.getCause() instanceof RdbDamageException damage ? damage : cause);
     }
@@ -212,6 +213,6 @@ public final class SnapshotInspector {
     }
 
     static String displayName(RdbString key) {
-        return KeyText.abbreviate(key.data(), key.from(), key.length());
+        return KeyText.abbreviate(Staging.finalNameOf(copyBytes(key)));
     }
 }

@@ -24,9 +24,15 @@ final class FolderMaintenance {
     /** The room for writes that must remain on the disk, besides that for new snapshots. At most a tenth of the disk. */
 private static final long WRITE_RESERVE_BYTES = 1L << 30;
 
+/** Tells whether the disk has room for the backup to go on. */
+interface DiskCheck {
+boolean hasRoom(BackupFolder backup) throws IOException;
+}
+
 private final ShardRecorder.Context context;
     private final MomentLog momentLog;
     private final boolean deletesExpired;
+private final DiskCheck disk;
     private volatile Set<Path> activeRuns = Set.of();
     private volatile boolean mayDelete;
     private volatile @Nullable Duration clockAhead;
@@ -34,7 +40,12 @@ private final ShardRecorder.Context context;
 private Instant uploadedUntil = Instant.EPOCH;
 
     FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired) {
-        this.context = context;
+this(context, momentLog, deletesExpired, FolderMaintenance::hasRoom);
+}
+
+FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired, DiskCheck disk) {
+this.disk = disk;
+this.context = context;
         this.momentLog = momentLog;
         this.deletesExpired = deletesExpired;
     }
@@ -99,8 +110,8 @@ Pass pass = new Pass();
 
     /** A snapshot takes twice its size while it arrives. */
 private static boolean hasRoom(BackupFolder backup) throws IOException {
-FileStore disk = Files.getFileStore(backup.folder());
-return disk.getUsableSpace() > 2 * backup.latestSnapshotBytes() + Math.min(WRITE_RESERVE_BYTES, disk.getTotalSpace() / 10);
+FileStore store = Files.getFileStore(backup.folder());
+return store.getUsableSpace() > 2 * backup.latestSnapshotBytes() + Math.min(WRITE_RESERVE_BYTES, store.getTotalSpace() / 10);
 }
 
 /** One pass over the folder. The folder is read last, so that no other field is newer than that view. */
@@ -137,7 +148,7 @@ makeRoom(safeCutoff);
 /** Deletes the oldest expired runs that are not uploaded. A full disk would stop the backup, which costs newer writes. */
 private void makeRoom(Instant safeCutoff) throws IOException {
 for (Instant next : Retention.cutoffsBetween(backup, safeCutoff, cutoff)) {
-if (hasRoom(backup)) {
+if (disk.hasRoom(backup)) {
 return;
 }
 for (Path run : Retention.deleteExpired(context.archive().read(), next, protectedRuns)) {

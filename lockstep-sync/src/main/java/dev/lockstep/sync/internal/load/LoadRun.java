@@ -129,15 +129,15 @@ throw new SyncException(
                         e);
             } finally {
                 if (targetChanged && !done) {
-                    removeTemporaryKeys(loader, context);
+                    removeTemporaryKeys(loader, unfinishedMarker, context);
                 }
             }
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException | TargetFullException e) {
             throw new SyncException(
-                    withoutFullStop(e) + ".\n" + (targetChanged ? partialAdvice() : "The target is unchanged"), e);
+                    withoutFullStop(e) + ".\n" + (targetChanged ? partialAdvice(loader) : "The target is unchanged"), e);
         } catch (InterruptedException e) {
             if (targetChanged) {
-                reporter.warn(partialAdvice());
+                reporter.warn(partialAdvice(loader));
             }
             throw e;
         }
@@ -186,20 +186,26 @@ unfinishedMarker.clear(primaries);
         }
     }
 
-    private String partialAdvice() {
-        return options.existing == Existing.KEEP ? PARTIAL_KEEP_ADVICE : PARTIAL_LOAD_ADVICE;
-    }
+    private String partialAdvice(TargetLoader loader) {
+if (options.existing == Existing.FAIL && !loader.hasWrittenFinalNames()) {
+return "No key was loaded. Repeat the load";
+}
+return options.existing == Existing.KEEP ? PARTIAL_KEEP_ADVICE : PARTIAL_LOAD_ADVICE;
+}
 
     private static String withoutFullStop(Exception failure) {
         return String.valueOf(failure.getMessage()).replaceFirst("\\.$", "");
     }
 
     /** Removes the WAIT markers and temporary keys after a failed load. Only warns if that fails too. */
-    private void removeTemporaryKeys(TargetLoader loader, CopyContext context) {
+    private void removeTemporaryKeys(TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, CopyContext context) {
         try (TargetNodes primaries = context.connect()) {
             ReplicaWait.removeMarkers(primaries);
             loader.removeLeftovers(primaries, bytes -> {});
-            return;
+if (!loader.hasWrittenFinalNames() && !unfinishedMarker.existedAtStart()) {
+unfinishedMarker.clear(primaries);
+}
+return;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {

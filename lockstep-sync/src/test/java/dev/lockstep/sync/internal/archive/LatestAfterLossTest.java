@@ -49,6 +49,7 @@ class LatestAfterLossTest {
         assertThatThrownBy(() -> LoadSource.fromPaths(List.of(folder)).findFiles(warning -> {}))
                 .hasMessageContaining("before-loss-1");
         assertThat(Restore.at(folder, latest).time()).isEqualTo(latest);
+assertThat(Restore.from(folder).latestDespiteLoss().time()).isEqualTo(latest);
 
         Backup.release(folder, "before-loss-1");
         assertThat(Restore.latest(folder).time()).isEqualTo(latest);

@@ -50,10 +50,7 @@ class UploadedCopyTest {
         }
 
         assertThat(at(START.plusSeconds(1))).endsWith("machine0 1;");
-        assertThat(MadeBackup.choice(copy()).latest().warnings())
-                .singleElement()
-                .asString()
-                .contains("only 0 keys", "has 5,000");
+        assertThatThrownBy(MadeBackup.choice(copy())::latest).hasMessageContainingAll("had 5,000 keys", "has 0");
         assertThatThrownBy(() -> MadeBackup.choice(copy()).named("deploy", 0))
                 .hasMessageContaining("'deploy#1' with 5,000 keys");
     }

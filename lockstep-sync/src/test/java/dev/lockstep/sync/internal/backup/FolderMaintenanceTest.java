@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import java.util.concurrent.atomic.AtomicInteger;
 import dev.lockstep.sync.internal.archive.ClosedFileUploader;
 import dev.lockstep.sync.internal.archive.MadeBackup;
 import java.io.IOException;
@@ -52,19 +53,21 @@ class FolderMaintenanceTest {
 
     @Test
     @DisabledOnOs(value = OS.WINDOWS, disabledReason = "Requires Linux or macOS: test")
-    void expiredRunsStayUntilTheyAreUploaded(@TempDir Path temp) throws Exception {
+    void expiredRunsStayUntilTheyAreUploadedOrTheDiskIsFull(@TempDir Path temp) throws Exception {
         Path folder = temp.resolve("backup");
         for (int day = 0; day < 5; day++) {
             MadeBackup.night(folder, MadeBackup.START.plus(Duration.ofDays(day)), null, "day" + day);
         }
-        List<String> warnings = new ArrayList<>();
+        AtomicInteger capacity = new AtomicInteger(5);
+List<String> warnings = new ArrayList<>();
         try (MadeBackup made = new MadeBackup(folder, MadeBackup.START.plus(Duration.ofDays(34)))) {
             Clock clock = Clock.fixed(made.now, ZoneOffset.UTC);
             FolderMaintenance tidying = new FolderMaintenance(
                     new ShardRecorder.Context(
                             made.archive, Duration.ofDays(1), clock, null, null, event -> {}, warnings::add),
                     made.log,
-                    true);
+                    true,
+backup -> MadeBackup.files(folder, ".*rdb").size() <= capacity.get());
             Path online = temp.resolve("online");
             List<String> upload = List.of("test", "-e", online.toString(), "-a");
             ClosedFileUploader uploader = new ClosedFileUploader(
@@ -76,7 +79,12 @@ class FolderMaintenanceTest {
             tidying.onSlowUpload("slow");
             assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(5);
 
-            Files.createFile(online);
+            capacity.set(4);
+tidying.onSlowUpload("slow");
+assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(4);
+assertThat(warnings).filteredOn(text -> text.contains("before it was uploaded")).hasSize(1);
+
+Files.createFile(online);
             tidying.runOnce(uploader);
             assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(2);
         }
