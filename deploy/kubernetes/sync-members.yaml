@@ -49,7 +49,7 @@ spec:
       containers:
         - name: sync
           image: registry.example/lockstep:0.2.0 # build it from lockstep-ops/Dockerfile
-          args: [sync, --log, --pin-target, --config, /etc/lockstep/sync.yaml, --member, '$(MEMBER)/3']
+          args: [sync, --log, --config, /etc/lockstep/sync.yaml, --member, '$(MEMBER)/3']
           env:
             - name: MEMBER
               valueFrom:

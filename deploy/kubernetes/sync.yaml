@@ -50,7 +50,7 @@ spec:
       containers:
         - name: sync
           image: registry.example/lockstep:0.2.0 # build it from lockstep-ops/Dockerfile
-          args: [sync, --log, --pin-target, --config, /etc/lockstep/sync.yaml]
+          args: [sync, --log, --config, /etc/lockstep/sync.yaml]
           ports:
             - {name: http, containerPort: 9641}
           startupProbe:

@@ -25,7 +25,7 @@ record HelpGroup(String heading, List<String> names) {
         return List.of(
                 group("Monitor", "status doctor watch"),
                 group("Manage failover", "switchover proxy"),
-                group("Migrate and replicate", "sync verify cut-over"),
+                group("Migrate and replicate", "sync verify cut-over reopen"),
                 group("Back up and restore", "backup restore"),
                 group("Try and test", "up drill"),
                 group("Get help", "help"));
@@ -63,12 +63,12 @@ record HelpGroup(String heading, List<String> names) {
                 List.of(
                         group(COMMON, "--from --to --existing --spool --rate --dry-run --until-caught-up --config"),
                         group(KEY_SELECTION, KEY_OPTIONS),
-                        group("Cut-over", "--cut-over --compare-paused --writes-stopped --hold --overwrite-cut-over"),
+                        group("Cut-over", "--cut-over --compare-paused --writes-stopped --hold --leave-source-open --overwrite-cut-over"),
                         group(
                                 "Output and monitoring",
                                 "--json --interval --log --listen --token-file --verify-every --verify-rate"),
                         group("Replication", "--member --spool-size --way", PSYNC_OPTIONS),
-                        group("Data safety", "--accept-loss --pin-target --lose"),
+                        group("Data safety", "--accept-loss --pin-target --fail-on-empty --allow-unfenced-target --lose"),
                         group("Loading files", "--salvage --kept-keys", MEMORY_OPTIONS));
             case "verify" ->
                 List.of(
@@ -79,7 +79,7 @@ record HelpGroup(String heading, List<String> names) {
             case "cut-over" ->
                 List.of(
                         group(COMMON, "--to --copy-name --json"),
-                        group("Pausing writes", "--hold --no-pause --quiet-for --compare-paused"),
+                        group("Stopping writes", "--leave-source-open --hold --no-pause --quiet-for --compare-paused"),
                         group("Disaster recovery", "--source-lost --dry-run --accept-incomplete --ignore-live-source"));
             case "backup" ->
                 List.of(

@@ -1,7 +1,9 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.client.Lockstep;
 import dev.lockstep.cli.data.BackupCommand;
 import dev.lockstep.cli.data.CutOverCommand;
+import dev.lockstep.cli.data.ReopenCommand;
 import dev.lockstep.cli.data.RestoreCommand;
 import dev.lockstep.cli.data.SyncCommand;
 import dev.lockstep.cli.data.VerifyCommand;
@@ -46,6 +48,7 @@ final class LockstepCommand implements Callable<Integer> {
             SyncCommand.class,
             VerifyCommand.class,
             CutOverCommand.class,
+ ReopenCommand.class,
             BackupCommand.class,
             RestoreCommand.class,
             DrillCommand.class,

@@ -1,5 +1,10 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.internal.server.WriteBlock;
+import java.util.List;
+import java.util.function.Consumer;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.sync.internal.copy.CutOverRequest;
 import dev.lockstep.sync.internal.copy.CutOverRequestSender;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -18,21 +23,26 @@ import java.util.UUID;
  * OrderedCutOver result = CutOverOrder.to(Deployment.parse("redis-cluster://10.1.0.1")).listener(listener).give();
  * }</pre>
  *
- * <p>{@code lockstep sync} accepts such orders, and so does a {@link Sync} after {@link Sync#acceptOrders}. A successful cut-over leaves a
+ * <p>{@code lockstep sync} accepts such orders, and so does a {@link Sync} after {@link Sync#acceptOrders}. A successful cut-over closes the
+ * source to writes, and leaves a
  * mark in the target that keeps later copies from starting: see {@link SyncSettings#overwriteCutOver}.
  */
 public final class CutOverOrder {
 
+    private static final Duration OPEN_SOURCE_HOLD = Duration.ofMinutes(1);
+
     private final Deployment target;
     private final MetadataKeys metadataKeys;
     private final CutOverRequest.Options options;
+    private final boolean isHoldSet;
     private final CutOverListener listener;
 
     private CutOverOrder(
-            Deployment target, MetadataKeys metadataKeys, CutOverRequest.Options options, CutOverListener listener) {
+            Deployment target, MetadataKeys metadataKeys, CutOverRequest.Options options, boolean isHoldSet, CutOverListener listener) {
         this.target = target;
         this.metadataKeys = metadataKeys;
         this.options = options;
+        this.isHoldSet = isHoldSet;
         this.listener = listener;
     }
 
@@ -42,10 +52,30 @@ public final class CutOverOrder {
         return new CutOverOrder(
                 target,
                 MetadataKeys.UNNAMED,
-                // Defaults: hold for a minute, may pause writes, no full comparison while paused, no minimum quiet
-                // period.
-                new CutOverRequest.Options(Duration.ofMinutes(1), true, false, Duration.ZERO),
+                new CutOverRequest.Options(Duration.ZERO, /* mayPause= */ true, false, Duration.ZERO, false),
+                false,
                 CutOverListener.NONE);
+    }
+
+    /**
+     * Lets a source that a cut-over has closed accept writes again, with its former settings. These writes do not reach the target.
+     *
+     * @param warnings receives a message for each server that may be closed still, or again after a restart
+     * @return the servers that were closed
+     * @throws dev.lockstep.topology.TopologyException if the source cannot be reached
+     * @throws SyncException if a primary cannot be reopened
+     */
+    public static List<NodeAddress> reopenSource(Deployment source, Consumer<String> warnings) throws InterruptedException {
+        try (NetworkThreads threads = NetworkThreads.start();
+                ServerAccess access = ServerAccess.open(source, threads, "lockstep-source")) {
+            WriteBlock.Reopened reopened = WriteBlock.lift(access);
+            reopened.warnings().forEach(warnings);
+            return reopened.servers();
+        } catch (RetryLaterException e) {
+            throw new SyncException("Cannot reopen the source: " + e.getMessage() + ". Try again", e);
+        } catch (OperatorNeededException e) {
+            throw e.toApiException();
+        }
     }
 
     static void requireNoDatabase(Deployment target) {
@@ -58,13 +88,28 @@ public final class CutOverOrder {
 
     /** Chooses one of the copies that share the target by its {@link SyncSettings#copyName}. */
     public CutOverOrder copyName(String name) {
-        return new CutOverOrder(target, MetadataKeys.named(name), options, listener);
+        return new CutOverOrder(target, MetadataKeys.named(name), options, isHoldSet, listener);
     }
 
-    /** How long the source's writes stay paused after the cut-over; at least 10 s, and one minute if not set. */
+    /**
+     * How long the source's writes stay paused after the cut-over: zero, or at least 10 s. If not set, it is one minute for a source that is
+     * left open, and otherwise zero.
+     */
     public CutOverOrder hold(Duration time) {
+        CutOverRequest.Options next = new CutOverRequest.Options(
+                time, options.mayPause(), options.comparesPaused(), options.minQuietPeriod(), options.leavesSourceOpen());
+        return new CutOverOrder(target, metadataKeys, next, true, listener);
+    }
+
+    /**
+     * Lets the source accept writes again after the cut-over, although they do not reach the target. If not set, the source rejects writes
+     * until it is {@linkplain #reopenSource reopened}, and a cut-over is refused if it cannot close the source, or only a selection was
+     * copied.
+     */
+    public CutOverOrder leaveSourceOpen(boolean open) {
+        Duration defaultHold = open ? OPEN_SOURCE_HOLD : Duration.ZERO;
         return with(new CutOverRequest.Options(
-                time, options.mayPause(), options.comparesPaused(), options.minQuietPeriod()));
+                isHoldSet ? options.hold() : defaultHold, options.mayPause(), options.comparesPaused(), options.minQuietPeriod(), open));
     }
 
     /**
@@ -73,12 +118,12 @@ public final class CutOverOrder {
      */
     public CutOverOrder pause(boolean allowed) {
         return with(new CutOverRequest.Options(
-                options.hold(), allowed, options.comparesPaused(), options.minQuietPeriod()));
+                options.hold(), allowed, options.comparesPaused(), options.minQuietPeriod(), options.leavesSourceOpen()));
     }
 
     /** Compares every key while the writes are paused or stopped, not just those that changed last. Off if not set. */
     public CutOverOrder comparePaused(boolean all) {
-        return with(new CutOverRequest.Options(options.hold(), options.mayPause(), all, options.minQuietPeriod()));
+        return with(new CutOverRequest.Options(options.hold(), options.mayPause(), all, options.minQuietPeriod(), options.leavesSourceOpen()));
     }
 
     /**
@@ -87,16 +132,16 @@ public final class CutOverOrder {
      */
     public CutOverOrder quiet(Duration minQuietPeriod) {
         return with(new CutOverRequest.Options(
-                options.hold(), options.mayPause(), options.comparesPaused(), minQuietPeriod));
+                options.hold(), options.mayPause(), options.comparesPaused(), minQuietPeriod, options.leavesSourceOpen()));
     }
 
     private CutOverOrder with(CutOverRequest.Options newOptions) {
-        return new CutOverOrder(target, metadataKeys, newOptions, listener);
+        return new CutOverOrder(target, metadataKeys, newOptions, isHoldSet, listener);
     }
 
     /** The listener for the cut-over's progress, which the thread in {@link #give} calls; none if not set. */
     public CutOverOrder listener(CutOverListener newListener) {
-        return new CutOverOrder(target, metadataKeys, options, newListener);
+        return new CutOverOrder(target, metadataKeys, options, isHoldSet, newListener);
     }
 
     /**

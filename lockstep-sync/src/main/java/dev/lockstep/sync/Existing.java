@@ -8,7 +8,7 @@ package dev.lockstep.sync;
 public enum Existing {
     /** Keys that the source has are replaced. The others are removed one by one after the snapshot is copied. */
     REPLACE,
-    /** If the target has any keys, the copy does not begin. */
+    /** If the target has any selected key, the copy does not begin. This is the default. */
     FAIL,
     /** All databases of the target are flushed before the copy begins, including the keys that the copy leaves out. */
     WIPE,

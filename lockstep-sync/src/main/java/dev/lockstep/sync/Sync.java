@@ -16,7 +16,7 @@ import java.util.function.Consumer;
 
 /**
  * Keeps one deployment equal to another: copies all data of the source to the target, and then every change, until it is stopped.
- * Keys that only the target has are removed.
+ * A new copy needs a target without selected keys, unless {@link SyncSettings#existing} allows it to replace them.
  *
  * <pre>{@code
  * try (Sync sync = Sync.from(Deployment.parse("redis://10.0.0.1")).to(Deployment.parse("redis-cluster://10.1.0.1")).start()) {
@@ -76,7 +76,7 @@ public final class Sync implements AutoCloseable {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess source = CheckRetrier.open(settings.source(), threads, "source");
                 ServerAccess target = CheckRetrier.open(settings.target(), threads, "target")) {
-            return new DryRun(source, target, settings.options(), System::currentTimeMillis).run();
+            return new DryRun(source, target, settings.options(), System::nanoTime, System::currentTimeMillis).run();
         } catch (OperatorNeededException e) {
             throw e.toApiException();
         }
@@ -130,17 +130,17 @@ public final class Sync implements AutoCloseable {
 
     /**
      * Ends the copy so that the application can switch to the target. Once the copy is in sync, this pauses writes at every source primary
-     * and applies the remaining ones. Then {@code proof} checks that both sides are equal, and the copy's metadata keys are removed from
-     * the target. The source's writes stay paused for {@code hold}, during which the application must be pointed to the target.
+     * and applies the remaining ones. Then {@code proof} checks that both sides are equal, a mark replaces the copy's metadata keys in the
+     * target, and the source is closed to writes, unless it is {@linkplain SyncSettings#leaveSourceOpen left open}.
      *
      * <p>With {@link Verify#liveProof} the pause is short regardless of the number of keys: nearly all are compared before it, and metadata
      * keys that do not disturb the application are left for {@link #close} to remove.
      *
      * <p>If a step fails or this thread is interrupted, the source accepts writes again: immediately, or within 10 s at a primary that is
      * unreachable or that another client may also have paused. The copy continues unless it has ended. If this process dies, the source
-     * accepts writes again within 10 s, or after {@code hold} if that had begun. After a success, only {@link #close} remains to be called.
+     * accepts writes again within 10 s, unless the target was complete and marked. After a success, only {@link #close} remains to be called.
      *
-     * @param hold how long the source's writes stay paused afterwards; at least 10 s
+     * @param hold how long the source's writes stay paused afterwards: zero, or at least 10 s
      * @param steps receives a progress message at each step
      * @throws SyncException if the cut-over was aborted, or the copy has ended
      */

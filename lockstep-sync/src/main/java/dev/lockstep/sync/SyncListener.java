@@ -13,17 +13,12 @@ public interface SyncListener {
     default void phase(String shard, SyncProgress.Phase phase) {}
 
     /**
-     * A new copy begins, and the target has keys that it did not write. Those that the source lacks will be removed.
+     * A new copy with {@link Existing#REPLACE} begins, and the target has keys. Those that the source lacks will be removed.
      *
      * @param minKeyCount how many keys there are, counted up to 100,000
      */
     default void replaces(long minKeyCount) {}
 
-    /**
-     * A shard of the source holds no key, and the target does. Nothing is removed, since the source may be the wrong one, or have
-     * lost its data; the copy waits until the source has a key. To empty the target instead, set {@link SyncSettings#existing}.
-     */
-    default void sourceIsEmpty(String shard) {}
 
     /**
      * The source has something that is not a key and cannot be copied, such as a search index. The copy goes on without it.

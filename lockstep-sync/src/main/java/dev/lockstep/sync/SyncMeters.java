@@ -42,7 +42,12 @@ public final class SyncMeters implements MeterBinder {
 
     /** The meters of this copy. */
     public static SyncMeters of(Sync sync) {
-        return new SyncMeters(sync::progress);
+        return of(sync::progress);
+    }
+
+    /** The meters of whichever copy the supplier reports on, for a service that may have to start it again. */
+    public static SyncMeters of(Supplier<SyncProgress> progress) {
+        return new SyncMeters(progress);
     }
 
     @Override

@@ -44,7 +44,7 @@ public final class SyncSettings {
                             + "). Remove the database number from the URIs, and use --databases to choose which"
                             + " databases to copy");
         }
-        return new SyncSettings(source, target, new CopyOptions());
+        return new SyncSettings(source, target, new CopyOptions()).pinTarget(true);
     }
 
     /**
@@ -75,15 +75,25 @@ public final class SyncSettings {
         return with(next -> next.member = member);
     }
 
-    /**
-     * What happens to the keys that the target already has. If not set, they are replaced as with {@link Existing#REPLACE}, but an
-     * empty source does not empty the target: see {@link SyncListener#sourceIsEmpty}.
-     */
+    /** What a new copy does with the keys that the target already has; {@link Existing#FAIL} if not set. */
     public SyncSettings existing(Existing existing) {
-        return with(next -> {
-            next.existing = Objects.requireNonNullElse(existing, Existing.REPLACE);
-            next.allowsEmptySource = existing == Existing.REPLACE || existing == Existing.WIPE;
-        });
+        return with(next -> next.existing = Objects.requireNonNull(existing, "existing"));
+    }
+
+    /**
+     * Whether a new copy and a cut-over are refused if the source has keys, but the patterns and databases select none of them. On if not
+     * set.
+     */
+    public SyncSettings failOnEmpty(boolean fail) {
+        return with(next -> next.failsOnEmpty = fail);
+    }
+
+    /**
+     * Copies to a target that refuses both {@code CLIENT KILL} and {@code WATCH}, as some proxies do. After a lost connection, a delayed
+     * write may then run twice, or overwrite a newer value. Off if not set.
+     */
+    public SyncSettings allowUnfencedTarget(boolean allow) {
+        return with(next -> next.allowsUnfencedTarget = allow);
     }
 
     /**
@@ -95,28 +105,26 @@ public final class SyncSettings {
     }
 
     /**
-     * Copies a source that has lost its data, and so removes that data from the target too. If not set, a copy that has been live fails
-     * with a {@link SyncException} when its source comes back with a new replication ID and less than half of the keys.
-     *
-     * <p>This applies to each shard until it is live again: a later loss ends the copy as usual.
+     * Accepts the loss of writes that the source has suffered up to {@code time}, and so removes those writes from the target too. If not
+     * set, and after any later loss, the copy {@linkplain SyncException#sourceLostData fails} when its source comes back without writes
+     * that the target has. {@link Instant#MAX} accepts every loss, which suits a cache.
      */
-    public SyncSettings acceptLoss(boolean accept) {
-        return with(next -> next.acceptsSourceDataLoss = accept);
+    public SyncSettings acceptLoss(Instant time) {
+        return with(next -> next.acceptsLossUpTo = Objects.requireNonNull(time, "time"));
     }
 
     /**
-     * Remembers the target in a file in the spool folder. A later start with this setting then fails with a {@link SyncException} if the
-     * target's address leads to another deployment that holds keys. The pin follows the target's restarts and failovers. If not set, such a
-     * start is a new copy, to which {@link #existing} applies.
+     * Remembers the target in a file in the spool folder. A later start then fails with a {@link SyncException} if the target's address
+     * leads to another deployment that holds keys, whatever {@link #existing} says. The pin follows the target's restarts and failovers. On
+     * if not set.
      */
     public SyncSettings pinTarget(boolean pin) {
         return with(next -> next.pinsTarget = pin);
     }
 
     /**
-     * Lets the copy overwrite a target that was cut over (handed to the application by a {@link CutOverOrder}) at or before {@code time}.
-     * If not set, a copy to such a target refuses to start, and its message gives the time of the cut-over. A later cut-over is protected
-     * again.
+     * Lets the copy overwrite a target that was cut over or promoted at or before {@code time}. If not set, a copy to
+     * such a target refuses to start, and its message gives the time. A later cut-over is protected again.
      */
     public SyncSettings overwriteCutOver(Instant time) {
         Objects.requireNonNull(time);
@@ -149,6 +157,11 @@ public final class SyncSettings {
      */
     public SyncSettings writesStopped(boolean stopped) {
         return with(next -> next.writesStopped = stopped);
+    }
+
+    /** As {@link CutOverOrder#leaveSourceOpen}, for {@link Sync#cutOver}. */
+    public SyncSettings leaveSourceOpen(boolean open) {
+        return with(next -> next.leavesSourceOpen = open);
     }
 
     /**

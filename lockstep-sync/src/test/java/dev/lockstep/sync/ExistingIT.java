@@ -73,11 +73,11 @@ class ExistingIT {
             LocalServer there = target.primary();
             there.command("SET", "a\r\nb", "1");
             there.command("MOVE", "a\r\nb", "1");
-            SyncSettings settings = settings(source, target).existing(Existing.FAIL);
+            SyncSettings settings = settings(source, target);
             assertThatThrownBy(() -> copy(settings))
                     .isInstanceOf(SyncException.class)
                     .hasMessageContaining(
-                            "The target already has 1 key that was not written by an earlier sync: 'a\\x0d\\x0ab'"
+                            "The target already has 1 key that was not written by this sync: 'a\\x0d\\x0ab'"
                                     + " (database 1)")
                     .hasMessageContaining("--existing replace");
             assertThatThrownBy(() -> copy(settings))
@@ -101,7 +101,7 @@ class ExistingIT {
                 LocalDeployment target = LocalRedis.standalone().start()) {
             source.primary().command("SET", "key", "value");
             target.primary().command("SET", "extra", "1");
-            copy(settings(source, target));
+ copy(settings(source, target).existing(Existing.REPLACE));
             SyncIT.assertEqual(source, target);
             assertThat(target.primary().calls("FLUSHALL")).isZero();
         }

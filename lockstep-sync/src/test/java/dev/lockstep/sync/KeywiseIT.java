@@ -1,5 +1,6 @@
 package dev.lockstep.sync;
 
+import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -293,26 +294,23 @@ class KeywiseIT {
 
     @Test
     @Tag("long")
-    void aSourceThatIsEmptyOrHasLostItsDataDoesNotEmptyTheTarget() throws InterruptedException {
+    void aSourceThatHasLostItsDataDoesNotEmptyTheTarget() throws InterruptedException {
         try (LocalDeployment source = withoutPsync().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
-            run(target, "SET precious 1");
             try (Sync sync = between(source, target).start()) {
-                Copies.awaitTrouble(sync, BOUND, "the source is empty");
-                assertThat(Copies.count(target, "precious")).isOne();
                 Copies.fill(source, "key:", 50, 1);
                 assertEqual(sync, source, target, 1);
 
                 source.primary().restartEmpty();
                 run(source, "SET key:1 again");
-                assertThatThrownBy(() -> sync.awaitInStep(BOUND)).hasMessageContaining("has lost its data");
+                assertThatThrownBy(() -> sync.awaitInStep(BOUND)).hasMessageContaining("has lost writes");
             }
             Copies.fill(source, "key:", 40, 2);
             try (Sync sync = between(source, target).start()) {
                 assertThatThrownBy(() -> sync.awaitInStep(BOUND)).hasMessageContaining("--accept-loss");
             }
             assertThat(Copies.count(target, "key:")).isEqualTo(50);
-            try (Sync sync = between(source, target).acceptLoss(true).start()) {
+            try (Sync sync = between(source, target).acceptLoss(Instant.now()).start()) {
                 assertEqual(sync, source, target, 1);
             }
             assertThatThrownBy(() -> between(target, source).start())

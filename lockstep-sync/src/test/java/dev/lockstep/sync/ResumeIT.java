@@ -1,5 +1,6 @@
 package dev.lockstep.sync;
 
+import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -59,7 +60,7 @@ class ResumeIT {
                 server.kill();
                 server.restartEmpty();
                 server.command("MSET", "key:0", "" + round, "new", "1");
-                copy(settings(source, target, "spool").acceptLoss(true));
+                copy(settings(source, target, "spool").acceptLoss(Instant.now()));
                 assertThat(target.primary().command("MGET", "key:0", "key:1", "new"))
                         .isEqualTo(Arrays.asList("" + round, null, "1"));
             }

@@ -1,16 +1,14 @@
 package dev.lockstep.sync;
 
+import java.time.Instant;
+import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import ch.qos.logback.classic.Logger;
-import ch.qos.logback.classic.spi.ILoggingEvent;
-import ch.qos.logback.core.read.ListAppender;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.sink.SourceLossGuard;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.stream.IntStream;
@@ -21,9 +19,8 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
-import org.slf4j.LoggerFactory;
 
-/** A standby keeps its data when its source comes back without. */
+/** A standby keeps the writes that its source has lost. */
 class StandbyIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);
@@ -51,18 +48,113 @@ class StandbyIT {
 
     @Tag("long")
     @Test
-    void aDryRunSaysThatItCannotJudgeASourceWithANewHistory() throws InterruptedException {
+    void aDryRunFindsTheLossThatWouldStopTheCopy() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             SyncSettings settings = Copies.slow(source, target, spool);
             Copies.fill(source, "order:", 10, 4);
             Copies.inStep(settings, BOUND).close();
-            assertThat(settings.preflight().findings().toString()).doesNotContain("--accept-loss");
+            assertThat(settings.preflight().obstacles()).isEmpty();
 
             source.primary().restartEmpty();
-            Preflight preflight = settings.preflight();
-            assertThat(preflight.obstacles()).isEmpty();
-            assertThat(preflight.findings().toString()).contains("has a new replication ID", "--accept-loss");
+
+            assertThat(settings.preflight().obstacles().toString()).contains("has lost writes", "--accept-loss");
+        }
+    }
+
+    /** Starts a server again with the files that it has, as a supervisor would. */
+    private static void crash(LocalServer server) {
+        server.kill();
+        server.restart();
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"PSYNC", "KEY_BY_KEY"})
+    void aRestartFromAnOlderSnapshotStopsTheCopy(Way way) throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().config("appendonly", "no").start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            LocalServer server = source.primary();
+            Copies.fill(source, "order:", 100, 1);
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, spool).way(way), BOUND)) {
+                server.command("SAVE");
+                server.command("SET", "order:1", "paid");
+                await().atMost(BOUND).until(() -> "paid".equals(target.primary().command("GET", "order:1")));
+
+                crash(server);
+
+                awaitRefusal(sync, "has lost writes");
+            }
+            assertThat(target.primary().command("GET", "order:1")).isEqualTo("paid");
+        }
+    }
+
+    @Tag("long")
+    @ParameterizedTest
+    @CsvSource({"PSYNC, yes", "KEY_BY_KEY, yes", "PSYNC, no", "KEY_BY_KEY, no"})
+    void aRestartThatLosesNothingNeedsNoConsent(Way way, String appendOnly) throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().config("appendonly", appendOnly).start();
+                LocalDeployment target = LocalRedis.standalone().config("hash-max-listpack-entries", "2").start()) {
+            LocalServer server = source.primary();
+            Copies.fill(source, "order:", 100, 1);
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, spool).way(way), BOUND)) {
+                for (int i = 0; i < 200; i++) { // their encodings and their order differ between the sides
+                    server.command("HSET", "hash:" + i % 20, "field" + i, "" + i);
+                    server.command("SADD", "set", "member" + i);
+                    server.command("ZADD", "scores:" + i % 2, i + ".5", "member" + i);
+                    server.command("XADD", "stream", "*", "n", "" + i);
+                }
+                server.command("RPUSH", "list", "last");
+                await().atMost(BOUND).until(() -> target.primary().command("EXISTS", "list").equals(1L));
+                Copies.awaitInStep(sync, BOUND);
+                server.command("SAVE");
+
+                crash(server);
+                server.command("SET", "order:1", "changed");
+                server.command("DEL", "order:2");
+
+                await().atMost(BOUND).until(() -> {
+                    sync.awaitInStep(Duration.ZERO);
+                    return target.primary().command("GET", "order:2") == null;
+                });
+                Copies.awaitInStep(sync, BOUND);
+                SyncIT.assertEqual(source, target);
+            }
+        }
+    }
+
+    @Tag("long")
+    @ParameterizedTest
+    @ValueSource(strings = {"SET string new", "HSET hash a 2", "RPUSH list b", "ZADD scores 2 a", "XADD stream 2-1 a 1", "SET added 1"})
+    void oneWriteMissingFromAnAppendOnlyFileStopsTheCopy(String write) throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            LocalServer server = source.primary();
+            Stream.of("SET string old", "HSET hash a 1", "RPUSH list a", "ZADD scores 1 a", "XADD stream 1-1 a 1")
+                    .forEach(command -> server.command(command.split(" ", -1)));
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
+                server.command(write.split(" ", -1));
+                await().atMost(BOUND).untilAsserted(() -> SyncIT.assertEqual(source, target));
+
+                server.restartWithout(3);
+
+                awaitRefusal(sync, "has lost writes", "more than it has changed since it started");
+            }
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aCacheMayAlwaysFollowItsSourceBackwards() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Sync sync = Copies.inStep(Copies.slow(source, target, spool).acceptLoss(Instant.MAX), BOUND)) {
+            for (int round = 0; round < 2; round++) {
+                source.primary().command("SET", "key", "1");
+                await().atMost(BOUND).until(() -> Copies.count(target, "key") == 1);
+                source.primary().restartEmpty();
+                await().atMost(BOUND).until(() -> Copies.count(target, "key") == 0);
+                Copies.awaitInStep(sync, BOUND);
+            }
         }
     }
 
@@ -76,58 +168,45 @@ class StandbyIT {
             try (Sync sync = Copies.inStep(settings, BOUND)) {
                 source.primary().restartEmpty();
                 source.primary().command("SET", "heartbeat", "1");
-                awaitRefusal(sync, ":" + source.primary().port() + " has lost its data", "2,000 of the 2,000 keys");
+                awaitRefusal(sync, ":" + source.primary().port() + " has lost writes");
             }
             Copies.fill(source, "order:", 1_500, 1);
-            isRefused(settings.spool(spool.resolve("another")), "500 of the 2,000 keys");
+            isRefused(settings.spool(spool.resolve("another")), "an earlier run found that");
             assertThat(target.primary().command("GET", "order:1")).isEqualTo("xxxx");
             assertThat(Copies.count(target, "order:")).isEqualTo(2_000);
-            assertThat(settings.preflight().obstacles().toString()).contains("has lost its data", "--accept-loss");
-            assertThat(settings.acceptLoss(true).preflight().obstacles()).isEmpty();
+            assertThat(settings.preflight().obstacles().toString()).contains(" has lost writes", "--accept-loss");
+            SyncSettings accepting = settings.acceptLoss(Instant.now());
+ assertThat(accepting.preflight().obstacles()).isEmpty();
 
-            try (Sync sync = Copies.inStep(settings.acceptLoss(true), BOUND)) {
+ try (Sync sync = Copies.inStep(accepting, BOUND)) {
                 SyncIT.assertEqual(source, target);
                 source.primary().restartEmpty();
-                awaitRefusal(sync, "1,501 of the 1,501 keys");
-            }
+                awaitRefusal(sync, "has lost writes");
+ }
+ isRefused(accepting, "has lost writes");
             assertThat(Copies.count(target, "order:")).isEqualTo(1_500);
         }
     }
 
     @Tag("long")
-    @ParameterizedTest
-    @CsvSource({"49, true", "50, false"})
-    void halfOfTheChosenKeysAreEnough(int left, boolean refused) throws InterruptedException {
+    @Test
+    void onlyTheCopiedKeysCount() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             SyncSettings settings = Copies.slow(source, target, spool).include("order:*");
             Copies.fill(source, "order:", 100, 1);
+            Copies.fill(source, "other:", 500, 1);
             Copies.fill(source, "lockstep:load:{06S}:order:", 300, 1); // of a restore, so they do not count
             Copies.fill(target, "theirs:", 500, 1);
             Copies.inStep(settings, BOUND).close();
+
             source.primary().restartEmpty();
-            Copies.fill(source, "order:", left, 1);
-            Copies.fill(source, "other:", 500, 1);
-            if (refused) {
-                isRefused(settings, "51 of the 100 keys");
-                source.primary().restartEmpty();
-                Copies.fill(source, "order:", 99, 1); // restored from a backup
-                isRefused(settings, " 1 of the 100 keys");
-            }
-            Logger logger = (Logger) LoggerFactory.getLogger(SourceLossGuard.class);
-            ListAppender<ILoggingEvent> log = new ListAppender<>();
-            log.start();
-            logger.addAppender(log);
-            try {
-                Copies.inStep(settings.acceptLoss(refused), BOUND).close();
-            } finally {
-                logger.detachAppender(log);
-            }
-            assertThat(Copies.count(target, "order:")).isEqualTo(refused ? 99 : 50);
-            if (!refused) {
-                assertThat(log.list)
-                        .anyMatch(event -> event.getFormattedMessage().contains("is missing 50 of the 100 keys"));
-            }
+            Copies.fill(source, "order:", 100, 1);
+            Copies.inStep(settings, BOUND).close();
+
+            source.primary().restartEmpty();
+            Copies.fill(source, "order:", 99, 1);
+            isRefused(settings, "of 100 keys checked, it lacks 1,");
         }
     }
 
@@ -167,14 +246,14 @@ class StandbyIT {
             await().atMost(BOUND).ignoreExceptions().until(() -> server.command("GET", "heartbeat") != null);
             server.command("REPLICAOF", "NO", "ONE");
 
-            isRefused(settings, "100 of the 100 keys");
+            isRefused(settings, "of 100 keys checked, it lacks 100");
             String replicationId = replicationId(source);
             server.command("CONFIG", "SET", "repl-backlog-ttl", "1"); // then it forgets that it was promoted
             await().atMost(BOUND).until(() -> !replicationId(source).equals(replicationId));
-            isRefused(settings, "100 of the 100 keys");
-            assertThat(Copies.count(target, "order:")).isEqualTo(100);
-        }
-    }
+            isRefused(settings, "an earlier run found that");
+ assertThat(Copies.count(target, "order:")).isEqualTo(100);
+ }
+ }
 
     private static String replicationId(LocalDeployment of) {
         return String.valueOf(of.primary().command("INFO", "replication"))
@@ -198,9 +277,9 @@ class StandbyIT {
                     .toArray(String[]::new));
             await().atMost(BOUND).ignoreExceptions().until(() -> node.command("SET", "heartbeat", "1") != null);
 
-            isRefused(settings, "100 of the 100 keys");
+            isRefused(settings, "of 100 keys checked, it lacks 100");
             assertThat(Copies.count(target, "order:")).isEqualTo(100);
-            Copies.inStep(settings.acceptLoss(true), BOUND).close();
+            Copies.inStep(settings.acceptLoss(Instant.now()), BOUND).close();
             assertThat(Copies.count(target, "order:")).isZero();
             assertThat(target.primary().command("GET", "heartbeat")).isEqualTo("1");
         }
@@ -217,7 +296,7 @@ class StandbyIT {
             LocalServer lost = source.primaries().get(1);
             try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
                 lost.restartEmpty();
-                awaitRefusal(sync, ":" + lost.port() + " has lost its data");
+                awaitRefusal(sync, ":" + lost.port() + " has lost writes");
             }
             Copies.fill(rebuilt, "new:", 1, 1);
             assertThatThrownBy(Copies.slow(rebuilt, target, spool)::start).satisfies(StandbyIT::namesTheLoss);
@@ -235,7 +314,7 @@ class StandbyIT {
             LocalServer primary = source.primary();
             try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
                 primary.restartEmpty();
-                awaitRefusal(sync, ":" + primary.port() + " has lost its data");
+                awaitRefusal(sync, ":" + primary.port() + " has lost writes");
             }
             assertThat(Copies.count(target, "order:")).isEqualTo(100);
         }

@@ -6,7 +6,6 @@ import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -34,10 +33,6 @@ class WhoseDataIT {
                 reported.add("replaces " + atLeast);
             }
 
-            @Override
-            public void sourceIsEmpty(String shard) {
-                reported.add("empty");
-            }
         });
     }
 
@@ -55,9 +50,6 @@ class WhoseDataIT {
         return deployment.primary().command("GET", key);
     }
 
-    private void awaitTold(String what) {
-        await().atMost(BOUND).until(() -> reported.contains(what));
-    }
 
     @Test
     void whatAnotherSourceBroughtIsProtectedAsAnyOtherKey() throws InterruptedException {
@@ -75,28 +67,12 @@ class WhoseDataIT {
             assertThat(get(target, "b")).as("the first copy goes on").isEqualTo("1");
             assertThat(reported).isEmpty();
 
-            copy(settings(other, target));
-            assertThat(reported).containsExactly("replaces 2");
+            copy(settings(other, target).existing(Existing.REPLACE));
+ assertThat(reported).containsExactly("replaces 2");
             SyncIT.assertEqual(other, target);
         }
     }
 
-    @Test
-    void anEmptySourceTakesNothingAwayUntilItHasAKey() throws InterruptedException {
-        try (LocalDeployment source = server();
-                LocalDeployment target = server()) {
-            target.primary().command("SET", "precious", "1");
-            try (Sync sync = settings(source, target).start()) {
-                awaitTold("empty");
-                assertThat(sync.awaitInStep(Duration.ofMillis(500))).isFalse();
-                Copies.awaitTrouble(sync, BOUND, "the source is empty");
-                assertThat(get(target, "precious")).isEqualTo("1");
-                source.primary().command("SET", "first", "1");
-                Copies.awaitInStep(sync, BOUND);
-                SyncIT.assertEqual(source, target);
-            }
-        }
-    }
 
     @Test
     void anEmptySourceEmptiesTheTargetIfThatIsWanted() throws InterruptedException {
@@ -108,24 +84,6 @@ class WhoseDataIT {
         }
     }
 
-    @Test
-    void aSourceThatRestartsWithOlderDataHasTheTargetGoBackToo() throws InterruptedException {
-        try (LocalDeployment source = server();
-                LocalDeployment target = server()) {
-            LocalServer server = source.primary();
-            server.command("MSET", "key", "old", "older", "1");
-            try (Sync sync = settings(source, target).start()) {
-                Copies.awaitInStep(sync, BOUND);
-                server.command("SET", "key", "new");
-                server.command("SET", "newer", "1");
-                await().atMost(BOUND).until(() -> "1".equals(get(target, "newer")));
-                server.restartWithout(20);
-                await().atMost(BOUND).until(() -> get(target, "newer") == null);
-                Copies.awaitInStep(sync, BOUND);
-                SyncIT.assertEqual(source, target);
-            }
-        }
-    }
 
     @Test
     void aCopyBackToItsOwnSourceIsRefusedAndTheFirstGoesOn(@TempDir Path other) throws InterruptedException {
@@ -150,8 +108,8 @@ class WhoseDataIT {
             }
             a.primary().command("CLIENT", "UNPAUSE");
             b.primary().command("INCR", "n");
-            copy(Copies.slow(b, a, other));
-            assertThat(get(a, "n")).as("the way back after a cut-over").isEqualTo("2");
+            copy(Copies.slow(b, a, other).existing(Existing.REPLACE));
+ assertThat(get(a, "n")).as("the way back after a cut-over").isEqualTo("2");
         }
     }
 

@@ -29,8 +29,8 @@ import picocli.CommandLine.Option;
             "Completes a migration, so the application can switch to the target.",
             "Requires a running sync, which can be on another host. Sync compares source and target while writes"
                     + " continue. It then pauses writes on the source (or asks you to stop the writers, if the source"
-                    + " cannot pause) and rechecks the recently changed keys. This command shows the progress and"
-                    + " reports when to switch.",
+                    + " cannot pause), rechecks the recently changed keys, and closes the source to writes. This"
+ + " command shows the progress and reports when to switch.",
             "Ctrl-C cancels the cut-over, and sync keeps running.",
             "If the source is down, use --source-lost to fail over to the target. This works even if sync is not"
                     + " running, and reports the time up to which writes were replicated. If the failover is"
@@ -73,13 +73,8 @@ public final class CutOverCommand implements Callable<Integer> {
             order = 2)
     private @Nullable String copyName;
 
-    @Option(
-            names = "--hold",
-            paramLabel = "TIME",
-            description =
-                    "How long to keep writes on the source paused after the cut-over, at least 10s." + " Default: 60s.",
-            order = 3)
-    private Duration extraPause = Duration.ofMinutes(1);
+    @Mixin
+    private final SourceReleaseOptions release = new SourceReleaseOptions();
 
     @Option(
             names = "--no-pause",
@@ -171,7 +166,7 @@ public final class CutOverCommand implements Callable<Integer> {
     }
 
     private int promote(Output output) throws Exception {
-        common.rejectOptions(List.of("--hold", "--no-pause", "--quiet-for", "--compare-paused"), "--source-lost");
+        common.rejectOptions(List.of("--leave-source-open", "--hold", "--no-pause", "--quiet-for", "--compare-paused"), "--source-lost");
         Promotion promotion = common.validate(
                 () -> (copyName == null ? Promotion.of(to) : Promotion.of(to).copyName(copyName))
                         .dryRun(dryRun)
@@ -209,7 +204,7 @@ public final class CutOverCommand implements Callable<Integer> {
 
     private CutOverOrder buildRequest() {
         CutOverOrder request = CutOverOrder.to(to)
-                .hold(extraPause)
+                .leaveSourceOpen(release.leavesOpen()).hold(release.hold())
                 .pause(!noPause)
                 .quiet(quietPeriod)
                 .comparePaused(comparePaused);

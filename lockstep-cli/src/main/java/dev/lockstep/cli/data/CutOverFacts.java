@@ -1,5 +1,6 @@
 package dev.lockstep.cli.data;
 
+import java.util.List;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.CutOver;
@@ -14,6 +15,8 @@ import java.util.Locale;
  * @param cutOver whether the application may switch to the target
  * @param pausedMillis how long writes to the source have been paused
  * @param heldMillis how much longer they stay paused
+ * @param sourceClosed whether the source rejects writes until it is reopened
+ * @param openAfterRestart the servers of a closed source that a restart would reopen
  * @param verification the result of the comparison
  */
 record CutOverFacts(
@@ -22,8 +25,7 @@ record CutOverFacts(
         String to,
         boolean cutOver,
         long pausedMillis,
-        long heldMillis,
-        VerifyFacts verification) {
+        long heldMillis, boolean sourceClosed, List<String> openAfterRestart, VerifyFacts verification) {
 
     /**
      * Summarizes a finished cut-over.
@@ -38,7 +40,7 @@ record CutOverFacts(
                 to.toString(),
                 outcome.done(),
                 outcome.paused().toMillis(),
-                outcome.held().toMillis(),
+                outcome.held().toMillis(), outcome.sourceClosed(), outcome.openAfterRestart(),
                 VerifyFacts.of(result.source(), to.toString(), byPattern, result.verification()));
     }
 
@@ -55,16 +57,28 @@ record CutOverFacts(
         output.line("");
         if (cutOver) {
             output.line("Cut-over complete. Point the application to " + withoutLogin(to) + " now.");
-            output.line(
-                    heldMillis == 0
-                            ? "The source is not paused. Any further writes to it will not reach the target."
-                            : "Writes on the source have been paused for " + formatMillis(pausedMillis)
-                                    + " and stay paused for another " + formatMillis(heldMillis)
-                                    + ". After that, the source accepts writes again.");
+            printSourceState(output);
         } else {
             output.line("Cut-over aborted: do not switch to the target. The source accepts writes"
                     + (pausedMillis == 0 ? "" : " again after a pause of " + formatMillis(pausedMillis)) + ". "
                     + adviceAfterFailure + ".");
+        }
+    }
+
+    private void printSourceState(Output output) {
+        if (!sourceClosed) {
+            output.line(heldMillis == 0
+                    ? "The source is not paused. Any further writes to it will not reach the target."
+                    : "Writes on the source have been paused for " + formatMillis(pausedMillis)
+                            + " and stay paused for another " + formatMillis(heldMillis)
+                            + ". After that, the source accepts writes again, and they will not reach the target.");
+            return;
+        }
+        output.line("The source is closed: it answers reads, and rejects writes with NOREPLICAS. To undo that, run: "
+                + Output.commandName() + " reopen '" + from + "'");
+        if (!openAfterRestart.isEmpty()) {
+            output.line("A restart would reopen " + String.join(", ", openAfterRestart)
+                    + ", whose configuration could not be saved. Shut the source down once the application has switched.");
         }
     }
 

@@ -58,6 +58,10 @@ final class ServiceOptions {
         return Objects.requireNonNullElse(interval, byDefault);
     }
 
+    boolean isUnattended() {
+        return log || listen != null;
+    }
+
     boolean isLogEnabled() {
         return log;
     }

@@ -33,7 +33,6 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.event.Level;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -50,7 +49,7 @@ import picocli.CommandLine.Option;
         description = {
             "Copies one deployment to another, then replicates changes continuously.",
             "Source and target can have different topologies, such as a single server and a Redis"
-                    + " Cluster. Keys that exist only in the target are deleted. Nothing else may write to"
+                    + " Cluster. A new copy needs a target without the selected keys. Nothing else may write to"
                     + " the target, except other syncs with --copy-name.",
             "Runs until Ctrl-C. After a stop or a crash, run the same command again: sync resumes without"
                     + " applying any write twice. To complete a migration, leave it running and use the cut-over command.",
@@ -89,8 +88,7 @@ public final class SyncCommand implements Callable<Integer> {
             "--cut-over",
             "--compare-paused",
             "--writes-stopped",
-            "--hold",
-            "--overwrite-cut-over",
+            "--hold", "--leave-source-open", "--allow-unfenced-target", "--overwrite-cut-over",
             "--listen",
             "--verify-every",
             "--verify-rate");
@@ -130,12 +128,11 @@ public final class SyncCommand implements Callable<Integer> {
             names = "--existing",
             paramLabel = "WHAT",
             description =
-                    "What to do if the target already has keys: replace (delete those that are not in the source),"
-                            + " fail (refuse to start), wipe (first empty the target) or keep (when loading files, add only"
-                            + " the missing keys). Default: fail when loading files. Otherwise sync replaces the keys, but"
-                            + " waits if the source is empty. With an explicit replace or wipe, an empty source empties the target.",
+                    "What a new copy does if the target already has keys: fail (refuse to start), replace (overwrite"
+ + " them, and delete those that are not in the source), wipe (first empty the target) or keep (when"
+ + " loading files, add only the missing keys). Default: fail.",
             order = 10)
-    private Existing existing = Existing.REPLACE;
+    private Existing existing = Existing.FAIL;
 
     @Option(
             names = "--rate",
@@ -156,18 +153,38 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--accept-loss",
-            description =
-                    "Continue even if the source has lost more than half of its keys, for example in a restart, and"
-                            + " delete those keys from the target too. Applies only until the target has caught up.",
+            paramLabel = "TIME",
+            description = "Follow a source that has lost writes, and remove them from the target too. TIME is the one in"
+                    + " sync's error message, and accepts no later loss. For a cache, 'always' accepts every loss.",
+            converter = EventTimeConverter.OrAlways.class,
             order = 15)
-    private boolean acceptLoss;
+    private Instant acceptLoss = Instant.EPOCH;
 
     @Option(
             names = "--pin-target",
-            description = "Remember the target, and refuse to restart if --to later points to a different, non-empty"
-                    + " deployment. Recommended if sync is restarted automatically.",
+            negatable = true,
+            fallbackValue = "true",
+            defaultValue = "true",
+            description = "Remember the target in the spool directory, and refuse to restart if --to later points to a"
+                    + " different, non-empty deployment. Default: on.",
             order = 15)
     private boolean pinTarget;
+
+    @Option(
+            names = "--fail-on-empty",
+            negatable = true,
+            fallbackValue = "true",
+            defaultValue = "true",
+            description = "Refuse a new copy, and a cut-over, if the source has keys but none is selected. Default: on.",
+            order = 15)
+    private boolean failOnEmpty;
+
+    @Option(
+            names = "--allow-unfenced-target",
+            description = "Copy to a target that rejects both CLIENT KILL and WATCH. After a lost connection, a delayed"
+                    + " write may then be applied twice, or overwrite a newer value.",
+            order = 15)
+    private boolean allowUnfencedTarget;
 
     @Option(
             names = "--lose",
@@ -229,8 +246,8 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--cut-over",
-            description = "Complete a migration: once the target has caught up, compare it with the source, pause"
-                    + " writes on the source, and end the sync. Exits with 0 if the application can switch,"
+            description = "Complete a migration: once the target has caught up, compare it with the source, close"
+ + " the source to writes, and end the sync. Exits with 0 if the application can switch,"
                     + " or 3 if the data differs.",
             order = 21)
     private boolean cutOver;
@@ -249,19 +266,15 @@ public final class SyncCommand implements Callable<Integer> {
             order = 23)
     private boolean writesStopped;
 
-    @Option(
-            names = "--hold",
-            paramLabel = "TIME",
-            description = "How long to keep writes on the source paused after --cut-over, at least 10s. Default: 60s.",
-            order = 24)
-    private Duration extraPause = Duration.ofMinutes(1);
+    @Mixin
+    private final SourceReleaseOptions release = new SourceReleaseOptions();
 
     @Option(
             names = "--overwrite-cut-over",
             paramLabel = "TIME",
             description = "Overwrite a target even though the application has already been cut over to it. To confirm,"
                     + " pass the time of that cut-over, as shown in sync's error message.",
-            converter = CutOverTimeConverter.class,
+            converter = EventTimeConverter.class,
             order = 25)
     private @Nullable Instant overwriteCutOver;
 
@@ -292,7 +305,7 @@ public final class SyncCommand implements Callable<Integer> {
         }
         validateMemberOptions();
         SyncSettings settings = common.validate(() ->
-                applyOptions(Sync.from(deployments.from()).to(deployments.to())).member(member));
+                applyOptions(Sync.from(deployments.from()).to(deployments.to())).member(member).pinTarget(pinTarget));
         // The address and token of the HTTP server; empty without --listen.
         Optional<Access> access = common.validate(serviceOptions::httpAccess);
         Verify verify = common.validate(() -> newVerify().rate(serviceOptions.verifyRate()));
@@ -325,10 +338,7 @@ public final class SyncCommand implements Callable<Integer> {
         common.rejectOptions(
                 DEPLOYMENT_ONLY_OPTIONS,
                 "--from file:PATH; the option applies only to a sync from a" + " running server");
-        if (pinTarget) { // the systemd unit passes it whatever the source is
-            output.event(Level.WARN, "--pin-target is ignored with --from file:PATH");
-            pinTarget = false;
-        }
+        
         Load load = common.validate(() -> Load.from(deployments.files().toArray(Path[]::new))
                 .to(deployments.to())
                 .with(this::applyOptions)
@@ -348,7 +358,7 @@ public final class SyncCommand implements Callable<Integer> {
                 .bytesPerSecond(rate.bytes())
                 .ignoreSourceMemory(ignoreSourceMemory)
                 .acceptLoss(acceptLoss)
-                .pinTarget(pinTarget)
+                .failOnEmpty(failOnEmpty).allowUnfencedTarget(allowUnfencedTarget).leaveSourceOpen(release.leavesOpen()).existing(existing)
                 .endsByCutOver(cutOver)
                 .writesStopped(writesStopped)
                 .lose(droppedFeatures)
@@ -357,7 +367,7 @@ public final class SyncCommand implements Callable<Integer> {
         for (NodePsync each : psyncCommandAt) {
             settings = settings.psyncCommand(each.node(), each.name());
         }
-        settings = common.isGiven("--existing") ? settings.existing(existing) : settings;
+        
         if (overwriteCutOver != null) {
             settings = settings.overwriteCutOver(overwriteCutOver);
         }
@@ -386,37 +396,52 @@ public final class SyncCommand implements Callable<Integer> {
             access.map(service::listen).ifPresent(uri -> log.printMessage("Listening on " + uri));
             log.info("Copying from " + deployments.from() + " to " + deployments.to()
                     + (member.isOnly() ? "" : " with --member " + member));
-            try (Sync sync = settings.listener(log).start()) {
-                log.attach(sync);
-                service.attach(sync);
-                Duration verifyInterval = serviceOptions.verifyEvery();
-                if (verifyInterval != null) {
-                    service.startComparing(verify.slots(sync.slots()), verifyInterval);
+            while (true) {
+                try (Sync sync = settings.listener(log).start()) {
+                    log.attach(sync);
+                    service.attach(sync);
+                    return copy(sync, service, verify, rates, log, output);
+                } catch (SyncException | TopologyException e) {
+                    if (!isService() || !SyncService.needsOperator(e)) {
+                        throw e;
+                    }
+                    service.awaitOperator(e);
                 }
-                Optional<OrderedCutOver> cutOverResult;
-                try {
-                    cutOverResult = monitor(sync, rates, log, output);
-                } finally {
-                    service.stopComparing();
-                }
-                if (cutOverResult.isPresent() && serviceOptions.isLogEnabled()) {
-                    log.info(
-                            "Cut-over complete; sync has ended. To protect the application's new writes, any later run of"
-                                    + " sync will refuse to overwrite this target");
-                    return ExitCode.OK;
-                }
-                if (untilCaughtUp && !cutOver && !output.isJson()) {
-                    log.printMessage("Done: the target has caught up with the source"
-                            + (member.isOnly() ? "" : " for the hash slots assigned to --member " + member)
-                            + ". To copy later writes, run sync again.");
-                }
-                // With --cut-over, the copy has caught up, so cut over now. Otherwise report the ordered cut-over, if
-                // there was one.
-                return cutOver
-                        ? cutOver(sync, output)
-                        : cutOverResult.map(end -> report(end, output)).orElse(ExitCode.OK);
             }
         }
+    }
+
+    /** A supervisor would only restart such a process if it ended. */
+    private boolean isService() {
+        return serviceOptions.isUnattended() && !untilCaughtUp && !cutOver;
+    }
+
+    private ExitCode copy(Sync sync, SyncService service, Verify verify, SyncRateTracker rates, SyncLog log, Output output)
+            throws InterruptedException {
+        Duration verifyInterval = serviceOptions.verifyEvery();
+        if (verifyInterval != null) {
+            service.startComparing(verify.slots(sync.slots()), verifyInterval);
+        }
+        Optional<OrderedCutOver> cutOverResult;
+        try {
+            cutOverResult = monitor(sync, rates, log, output);
+        } finally {
+            service.stopComparing();
+        }
+        if (cutOverResult.isPresent() && serviceOptions.isLogEnabled()) {
+            log.info("Cut-over complete; sync has ended. To protect the application's new writes, any later run of"
+                    + " sync will refuse to overwrite this target");
+            return ExitCode.OK;
+        }
+        if (untilCaughtUp && !cutOver && !output.isJson()) {
+            log.printMessage("Done: the target has caught up with the source"
+                    + (member.isOnly() ? "" : " for the hash slots assigned to --member " + member)
+                    + ". To copy later writes, run sync again.");
+        }
+        // With --cut-over, the copy has caught up, so cut over now. Otherwise report the ordered cut-over, if there was one.
+        return cutOver
+                ? cutOver(sync, output)
+                : cutOverResult.map(end -> report(end, output)).orElse(ExitCode.OK);
     }
 
     /**
@@ -447,7 +472,7 @@ public final class SyncCommand implements Callable<Integer> {
                 boolean caughtUp;
                 do {
                     onProgress.accept(sync.progress());
-                    log.throwIfSourceIsEmpty();
+                    
                     caughtUp = sync.awaitInStep(pollInterval);
                 } while (!caughtUp);
                 show.accept(rates.summarize(sync.progress()));
@@ -470,7 +495,7 @@ public final class SyncCommand implements Callable<Integer> {
         CutOver result;
         try {
             result = sync.cutOver(
-                    extraPause,
+                    release.hold(),
                     comparePaused ? onlyDuringPause(incrementalComparison) : incrementalComparison,
                     output.isJson() ? text -> {} : output::line);
         } catch (TopologyException e) { // not a failure to connect: the copy was already running

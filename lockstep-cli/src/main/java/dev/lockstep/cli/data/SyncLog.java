@@ -3,7 +3,6 @@ package dev.lockstep.cli.data;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.Sync;
-import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.topology.internal.Plural;
@@ -32,7 +31,7 @@ final class SyncLog implements SyncListener, CutOverListener {
     /** Null until the copy has begun. Confined to the command's thread. */
     private @Nullable Sync sync;
 
-    private volatile boolean waitsForEmptySource;
+    
     private volatile boolean keyByKey;
 
     SyncLog(Output output, boolean logEnabled) {
@@ -67,10 +66,6 @@ final class SyncLog implements SyncListener, CutOverListener {
                 + Plural.of(targetKeyCount, "key") + ". Keys that are not in the source will be deleted.");
     }
 
-    @Override
-    public void sourceIsEmpty(String shard) {
-        waitsForEmptySource = true;
-    }
 
     /** Called if the source is copied by reading its keys instead of by PSYNC. */
     @Override
@@ -116,17 +111,6 @@ final class SyncLog implements SyncListener, CutOverListener {
                 || now.snapshotBytes() > withProblem.snapshotBytes();
     }
 
-    /**
-     * Throws if the copy is on hold because the source is empty while the target has keys. A command that waits for the copy to catch up
-     * would otherwise wait forever.
-     */
-    void throwIfSourceIsEmpty() {
-        if (waitsForEmptySource) {
-            throw new SyncException(
-                    "The source is empty, but the target is not. Nothing was deleted. Check whether --from and --to"
-                            + " are swapped. If you intend to delete all keys in the target, add --existing replace");
-        }
-    }
 
     /** Logs where the next start continues. */
     void logResumePoint(Path spool) {

@@ -1,5 +1,10 @@
 package dev.lockstep.cli.data;
 
+import dev.lockstep.topology.TopologyException;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.topology.Message;
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncMeters;
@@ -22,9 +27,16 @@ import org.jspecify.annotations.Nullable;
 final class SyncService implements AutoCloseable {
     private static final SyncProgress NOT_STARTED = new SyncProgress(Duration.ZERO, List.of());
 
+    private static final Logger LOG = LoggerFactory.getLogger(SyncService.class);
+    private static final Duration RETRY_INTERVAL = Duration.ofSeconds(30);
+
     private final SyncRateTracker rates;
     private final Member member;
     private volatile @Nullable Sync sync;
+
+    /** Why the copy waits for an operator; null if it does not. */
+    private volatile @Nullable Message stopReason;
+
     private volatile @Nullable PeriodicComparison comparison;
     private @Nullable CopyServer server;
 
@@ -41,6 +53,34 @@ final class SyncService implements AutoCloseable {
 
     void attach(Sync started) {
         sync = started;
+        stopReason = null;
+    }
+
+    /** Whether a restart cannot be expected to cure this failure. */
+    static boolean needsOperator(RuntimeException failure) {
+        return switch (failure) {
+            case SyncException e -> !e.serverWasNotReady() && !Thread.currentThread().isInterrupted();
+            case TopologyException e -> e.kind() == TopologyException.Kind.WRONG_SERVER;
+            default -> false;
+        };
+    }
+
+    /**
+     * Reports the copy as hindered, and returns when a refused start should be tried again. A copy that has failed later waits for a
+     * restart, since each attempt could cost the source a snapshot.
+     */
+    void awaitOperator(RuntimeException failure) throws InterruptedException {
+        boolean hasRun = sync != null;
+        Message reason = Message.from(failure);
+        if (!reason.equals(stopReason)) {
+            LOG.error("{}", reason);
+            LOG.error("Nothing is being copied. This process stays up and not ready{}", hasRun
+                    ? " until you restart it"
+                    : ", and tries again every " + RETRY_INTERVAL.toSeconds() + " s");
+        }
+        stopReason = reason;
+        sync = null;
+        Thread.sleep(hasRun ? Long.MAX_VALUE : RETRY_INTERVAL.toMillis());
     }
 
     void startComparing(Verify verify, Duration interval) {
@@ -59,6 +99,11 @@ final class SyncService implements AutoCloseable {
 
     private SyncProgress progress() {
         Sync running = sync;
+        Message reason = stopReason;
+        if (reason != null) {
+            return new SyncProgress(Duration.ZERO, List.of(new SyncProgress.Lane(
+                    "", SyncProgress.Phase.CONNECTING, 0, -1, 0, 0, 0, 0, 0, reason.toString(), false, reason, false)));
+        }
         return running == null ? NOT_STARTED : running.progress();
     }
 
@@ -69,8 +114,8 @@ final class SyncService implements AutoCloseable {
 
     private void bindMeters(MeterRegistry registry) {
         Sync running = sync;
-        if (running != null) {
-            SyncMeters.of(running).bindTo(registry);
+        if (running != null || stopReason != null) {
+            SyncMeters.of(this::progress).bindTo(registry);
             if (!member.isOnly()) {
                 Gauge.builder("lockstep.sync.members", member::count)
                         .description(

@@ -176,7 +176,8 @@ public final class ConfigOption {
         if (argument.typeInfo().isBoolean()) {
             return switch (value.toLowerCase(Locale.ROOT)) {
                 case "true", "yes", "on" -> List.of("--" + entry.key());
-                case "false", "no", "off" -> List.of();
+                case "false", "no", "off" ->
+ argument instanceof OptionSpec option && option.negatable() ? List.of("--" + entry.key() + "=false") : List.of();
                 default -> throw invalid(entry, "must be true or false");
             };
         }

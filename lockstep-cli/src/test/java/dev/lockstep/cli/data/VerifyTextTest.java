@@ -89,7 +89,7 @@ class VerifyTextTest {
                 new VerifyResult(9, 1, 0, List.of(), List.of(), List.of(), List.of(), Duration.ofSeconds(1)));
         StringWriter out = new StringWriter();
         PrintWriter writer = new PrintWriter(out, true);
-        new CutOverFacts(1, "", "", false, 1_500, 0, different)
+        new CutOverFacts(1, "", "", false, 1_500, 0, false, List.of(), different)
                 .print(PlainOutput.to(writer, writer), "The sync keeps running");
         assertThat(out.toString())
                 .startsWith("DIFFERENT: ")

@@ -1,5 +1,6 @@
 package dev.lockstep.drill.internal.copy;
 
+import java.time.Instant;
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.Member;
@@ -63,7 +64,7 @@ final class CopierMain {
                         .to(target)
                         .spool(spool)
                         .member(member)
-                        .acceptLoss(acceptsLoss)
+                        .acceptLoss(acceptsLoss ? Instant.now() : Instant.EPOCH)
                         .listener(listener))
                 .start()) {
             started = true;

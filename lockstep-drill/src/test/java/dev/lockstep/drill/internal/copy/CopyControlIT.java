@@ -1,5 +1,6 @@
 package dev.lockstep.drill.internal.copy;
 
+import java.time.Instant;
 import static dev.lockstep.drill.CopyDrillSettings.Kind.CLUSTER;
 import static dev.lockstep.drill.CopyDrillSettings.Kind.STANDALONE;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -130,7 +131,7 @@ class CopyControlIT {
         private Emptying() {}
 
         public static void main(String... none) throws IOException, InterruptedException {
-            CopierMain.copy(settings -> settings.existing(Existing.REPLACE).acceptLoss(true));
+            CopierMain.copy(settings -> settings.existing(Existing.REPLACE).acceptLoss(Instant.MAX));
         }
     }
 

@@ -72,20 +72,6 @@ public final class SnapshotInspector {
         }
     }
 
-    /** Returns the number of keys if all are metadata keys of another copy; otherwise -1. */
-    public long countIfOnlyMetadataKeys() throws IOException, InterruptedException {
-        RdbSplitter cursor = openCursor();
-        long count = 0;
-        for (RdbSplitter.Item item = cursor.next(); item != RdbSplitter.Item.END; item = cursor.next()) {
-            if (item == RdbSplitter.Item.KEY) {
-                if (!isMetadataKey(cursor.db(), cursor.key())) {
-                    return -1;
-                }
-                count++;
-            }
-        }
-        return count;
-    }
 
     /**
      * Fails at the first value that the target cannot store. Returns early if the two RDB formats rule out such a value; otherwise reads

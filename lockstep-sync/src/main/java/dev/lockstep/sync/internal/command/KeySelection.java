@@ -104,6 +104,16 @@ public record KeySelection(
         return assignedSlots == null && isAllIgnoringSlots();
     }
 
+    /** Whether patterns or a list of databases may leave out keys of the source. */
+    public boolean isPartial() {
+        return !databases.isEmpty() || !filter.isAll();
+    }
+
+    /** Whether the target may hold data of others beside this copy's. */
+    public boolean sharesTarget() {
+        return isPartial() || !mapping.isIdentity() || metadataKeys.isNamed();
+    }
+
     private boolean isAllIgnoringSlots() {
         return databases.isEmpty() && filter.isAll() && skippedKeys == null && mapping.isIdentity();
     }
@@ -186,7 +196,8 @@ public record KeySelection(
         return filter.selectsUserKey(sourceName) || mapping.staging().loadsTempKey(sourceName);
     }
 
-    List<Integer> sourceDatabases(int target) {
+    /** The selected source databases that map to this one. */
+    public List<Integer> sourceDatabases(int target) {
         return mapping.sourceDatabases(target).stream()
                 .filter(this::hasSourceDatabase)
                 .toList();

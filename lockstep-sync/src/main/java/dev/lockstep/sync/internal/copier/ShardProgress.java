@@ -71,7 +71,7 @@ public final class ShardProgress {
     /** The problem last reported to the listener. Cleared when the copy advances. */
     private Message reportedProblem = Message.EMPTY;
 
-    private boolean reportedEmptySource;
+    
     private long lastSessionUnits;
     private long furthestPosition = -1;
     private long advancedNanos;
@@ -116,7 +116,7 @@ public final class ShardProgress {
                 arrivalSamples.clear(); // the stream after a new snapshot may have lower offsets
             }
             problem = Message.EMPTY;
-            reportedEmptySource = false;
+            
         }
         if (changed) {
             LOG.debug("Shard {} enters phase {}", shard, next);
@@ -278,17 +278,6 @@ public final class ShardProgress {
         }
     }
 
-    /** Reports that the source has no keys although the target has. The listener is notified once per {@link #setPhase} call. */
-    public void onSourceEmpty() {
-        boolean isNew;
-        synchronized (this) {
-            isNew = !reportedEmptySource;
-            reportedEmptySource = true;
-        }
-        if (isNew) {
-            events.notifyListener(listener -> listener.sourceIsEmpty(shard));
-        }
-    }
 
     /** How much has been applied so far, of the snapshot and of the stream. */
     public synchronized long progressCounter() {

@@ -1,5 +1,10 @@
 package dev.lockstep.sync.internal.copy;
 
+import dev.lockstep.sync.internal.server.WriteBlock;
+import org.slf4j.LoggerFactory;
+import dev.lockstep.sync.internal.preflight.OverwriteCheck;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import org.slf4j.Logger;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copier.CopyEvents;
@@ -29,6 +34,8 @@ import org.jspecify.annotations.Nullable;
  * <em>assignment</em> there, which says which source slots each member copies.
  */
 final class CopyStartup {
+
+    private static final Logger LOG = LoggerFactory.getLogger(CopyStartup.class);
 
     /**
      * A copy that is ready to run. The caller closes the lease keeper.
@@ -68,6 +75,7 @@ final class CopyStartup {
 
     Result start() throws InterruptedException {
         try {
+            reopenTarget();
             CopyContext context = contextFactory.apply(
                     options.member.isOnly() ? options : options.withAssignment(getOrCreateAssignment()));
             LeaseKeeper leaseKeeper = LeaseKeeper.start(context);
@@ -90,6 +98,21 @@ final class CopyStartup {
         }
     }
 
+    /** On the way back, the target is a source that a cut-over has closed. It is reopened only for a copy that may overwrite it. */
+    private void reopenTarget() throws RetryLaterException, InterruptedException {
+        CopyContext context = contextFactory.apply(options.with(next -> next.member = Member.ONLY));
+        if (!WriteBlock.isBlocked(context.target())) {
+            return;
+        }
+        preflight.checkSelection();
+        try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
+            new OverwriteCheck(source, primaries, context).requireConsent(false);
+        }
+        WriteBlock.Reopened reopened = WriteBlock.lift(context.target());
+        LOG.info("Reopened the target, which a cut-over had closed to writes");
+        reopened.warnings().forEach(warning -> LOG.warn("{}", warning));
+    }
+
     /** Starts as the only process. If members shared the copy before, this process takes over their slots. */
     private CopyRecord startAlone(CopyContext context, LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
@@ -110,14 +133,15 @@ final class CopyStartup {
 
     /**
      * Returns the record to start from: the stored one if the copy can resume, or else a new one. Before a new copy, this method checks
-     * that the user's key mapping does not turn two source keys into one.
+     * that the user's key mapping does not turn two source keys into one, and that the selection matches a key.
      */
     private CopyRecord prepare(CopyContext context, CopyRecord existing) throws InterruptedException {
         if (existing.shards().isEmpty()
                 || !inspectedSource.isSourceOf(existing)) { // a resumed copy checks the mapping on each write instead
             preflight.checkMapping(psyncSupport);
+            preflight.checkSelection();
         }
-        TargetPreparation preparation = new TargetPreparation(context, events, inspectedSource);
+        TargetPreparation preparation = new TargetPreparation(context, events, source, inspectedSource);
         CopyRecord storedRecord = preparation.prepare(existing);
         try {
             preflight.checkOtherCopies(); // a copy in the other direction may have begun at the same time

@@ -81,6 +81,8 @@ final class CutOverCoordinator implements CutOverTask {
     /** Aborts the cut-over during a Sentinel failover of the source, in which two nodes may accept writes. */
     private final SentinelFailoverGuard failoverGuard;
 
+    private final SourceClosure closure;
+
     /** The write activity observed up to the moment that writes stopped. */
     private SourceWriteMonitor.Activity activityAtStop;
 
@@ -115,11 +117,13 @@ final class CutOverCoordinator implements CutOverTask {
         this.writeMonitor = new SourceWriteMonitor(copy.source(), context::nowNanos, options.minQuietPeriod());
         this.activityAtStop = writeMonitor.activity();
         this.failoverGuard = new SentinelFailoverGuard(copy.source());
+        this.closure = new SourceClosure(copy.source(), !options.leavesSourceOpen(), progress);
     }
 
     @Override
     public CutOver run() throws InterruptedException {
         try (pause;
+                closure; // reopens the source before the pause ends, so that no waiting write fails
                 writeMonitor;
                 failoverGuard) {
             followers.sendRequests(options);
@@ -128,7 +132,7 @@ final class CutOverCoordinator implements CutOverTask {
                 progress.accept(line);
             });
             new CutOverChecks(copy.source(), context.target(), context.options())
-                    .requirePossible(pause.usesClientPause());
+                    .requirePossible(pause.usesClientPause(), options.leavesSourceOpen());
             requireSameAddresses();
             followers.throwIfFailed();
             if (stopMode == WriteStopMode.ASK) {
@@ -359,19 +363,24 @@ final class CutOverCoordinator implements CutOverTask {
         AddressMoveGuard.requireNotMoved(context.target(), "target");
     }
 
-    /** Deletes the copy's state from the target. A paused source stays paused for {@code hold}, so that the application can switch. */
+    /**
+     * Deletes the copy's state from the target, and closes the source. In this order, a closed source always has a complete target, even if
+     * this process dies. A paused source stays paused for {@code hold}.
+     */
     private CutOver handOverTarget(Duration hold) throws InterruptedException {
         followers.requireActive(); // a member that has given up would resume copying
         handOver.removeRecords(comparison.shardNumbers(positions), proof, pause::throwIfBroken);
+        if (stopMode != WriteStopMode.ASK && comparison.baseline() == null) {
+            handOver.removeRemainingMetadata(); // after an early comparison the pause must be short, so close() does this
+        }
+        closure.begin();
         failoverGuard.requireNoFailover();
         if (stopMode == WriteStopMode.ASK) {
             return finishUnpaused();
         }
-        if (comparison.baseline() == null) { // after an early comparison the pause must be short, so close() does this
-            handOver.removeRemainingMetadata();
-        }
+        CutOverDecision.afterUnpausedHandOver(findWrittenPrimary());
         Duration held = pause.hold(hold);
-        return new CutOver(/* done= */ true, timeWithoutWrites(), held);
+        return closure.commit(timeWithoutWrites(), held);
     }
 
     private CutOver finishUnpaused() throws InterruptedException {
@@ -381,7 +390,7 @@ final class CutOverCoordinator implements CutOverTask {
         CutOverDecision.afterUnpausedHandOver(findWrittenPrimary(activity));
         comparison.publishResult();
         progress.accept(activity.describe() + connectedWritersWarning);
-        return new CutOver(/* done= */ true, timeWithoutWrites(), Duration.ZERO);
+        return closure.commit(timeWithoutWrites(), Duration.ZERO);
     }
 
     private Duration timeWithoutWrites() {

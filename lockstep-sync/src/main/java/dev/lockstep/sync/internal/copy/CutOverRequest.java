@@ -21,8 +21,9 @@ public record CutOverRequest(
      * @param mayPause whether CLIENT PAUSE may be used; if not, the operator stops the writers
      * @param comparesPaused whether all keys are compared after writes have stopped, rather than only the last changes
      * @param minQuietPeriod without a pause, the minimum time without writes after which the writers count as stopped
+     * @param leavesSourceOpen whether the source accepts writes again afterwards
      */
-    public record Options(Duration hold, boolean mayPause, boolean comparesPaused, Duration minQuietPeriod) {}
+    public record Options(Duration hold, boolean mayPause, boolean comparesPaused, Duration minQuietPeriod, boolean leavesSourceOpen) {}
 
     CutOverRequest withRecipient(String owner) {
         return new CutOverRequest(id, owner, options, isCancelled, instruction);
@@ -44,7 +45,8 @@ public record CutOverRequest(
         fields.setProperty("may-pause", Boolean.toString(options.mayPause));
         fields.setProperty("compares-paused", Boolean.toString(options.comparesPaused));
         fields.setProperty("quiet", options.minQuietPeriod.toString());
-        fields.setProperty("called-off", Boolean.toString(isCancelled));
+        fields.setProperty("leaves-open", Boolean.toString(options.leavesSourceOpen));
+ fields.setProperty("called-off", Boolean.toString(isCancelled));
         instruction.writeTo(fields);
         return fields;
     }
@@ -58,7 +60,8 @@ public record CutOverRequest(
                         Duration.parse(fields.getProperty("hold", "")),
                         Boolean.parseBoolean(fields.getProperty("may-pause")),
                         Boolean.parseBoolean(fields.getProperty("compares-paused")),
-                        Duration.parse(fields.getProperty("quiet", ""))),
+                        Duration.parse(fields.getProperty("quiet", "")),
+ Boolean.parseBoolean(fields.getProperty("leaves-open"))),
                 Boolean.parseBoolean(fields.getProperty("called-off")),
                 MemberInstruction.fromProperties(fields));
     }

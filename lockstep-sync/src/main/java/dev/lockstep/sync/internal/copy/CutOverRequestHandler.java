@@ -62,8 +62,7 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
             CutOver outcome;
             if (context.options().member.index() == 0) {
                 CutOverRequest.Options resolved = checkAndResolve(options, incrementalProof, listener);
-                outcome = copy.runCutOver(
-                        new CutOverCoordinator(
+                outcome = copy.runCutOver(new CutOverCoordinator(
                                 copy, handOver, followers, resolved, stopModeOf(resolved), proof, listener, requester),
                         handOver);
             } else {
@@ -101,7 +100,7 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
         try {
             CutOverChecks checks = new CutOverChecks(copy.source(), context.target(), context.options());
             pauses = options.mayPause() && !context.options().writesStopped && checks.canPause();
-            checks.requirePossible(pauses);
+            checks.requirePossible(pauses, options.leavesSourceOpen());
             checks.requireComparisonPermissions(incrementalProof.sourceLogin(), incrementalProof.targetLogin());
         } catch (OperatorNeededException e) {
             throw e.toApiException();
@@ -111,7 +110,7 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
                     + ", so you must stop the writing clients yourself. Wait until this command asks you to stop"
                     + " them.");
         }
-        return new CutOverRequest.Options(options.hold(), pauses, options.comparesPaused(), options.minQuietPeriod());
+        return new CutOverRequest.Options(options.hold(), pauses, options.comparesPaused(), options.minQuietPeriod(), options.leavesSourceOpen());
     }
 
     /** Merges the comparison results of several members. */

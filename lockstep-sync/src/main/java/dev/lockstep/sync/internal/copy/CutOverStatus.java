@@ -94,6 +94,8 @@ record CutOverStatus(
             // How long the source's writes have been paused, and how much longer they stay paused.
             put(fields, "paused", result.cutOver().paused());
             put(fields, "held", result.cutOver().held());
+            put(fields, "closed", result.cutOver().sourceClosed());
+            putTexts(fields, "open-after-restart", result.cutOver().openAfterRestart());
             putVerification(fields, result.verification());
         } else if (ack != null) {
             put(fields, ACK_PROPERTY, ack.sequence());
@@ -121,7 +123,9 @@ record CutOverStatus(
         CutOver cutOver = new CutOver(
                 Boolean.parseBoolean(getText(fields, "done")),
                 Duration.parse(getText(fields, "paused")),
-                Duration.parse(getText(fields, "held")));
+                Duration.parse(getText(fields, "held")),
+ Boolean.parseBoolean(getText(fields, "closed")),
+ getTexts(fields, "open-after-restart"));
         return new OrderedCutOver(getText(fields, "source"), cutOver, getVerification(fields));
     }
 

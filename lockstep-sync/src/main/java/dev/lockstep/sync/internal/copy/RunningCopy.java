@@ -283,11 +283,9 @@ public final class RunningCopy implements AutoCloseable {
                     + " cut-over with CutOverOrder or lockstep cut-over");
         }
         WriteStopMode stopMode = context.options().writesStopped ? WriteStopMode.STOPPED : WriteStopMode.PAUSE;
-        // The last two arguments: no forced full comparison during the pause, and no minimum time without writes.
-        CutOverRequest.Options cutOverOptions =
-                new CutOverRequest.Options(hold, stopMode == WriteStopMode.PAUSE, false, Duration.ZERO);
-        // null: only a remotely requested cut-over leaves a mark in the target that blocks later copies.
-        TargetHandOver handOver = new TargetHandOver(leaseKeeper, context, null);
+        CutOverRequest.Options cutOverOptions = new CutOverRequest.Options(
+                hold, stopMode == WriteStopMode.PAUSE, /* comparesPaused= */ false, Duration.ZERO, context.options().leavesSourceOpen);
+        TargetHandOver handOver = new TargetHandOver(leaseKeeper, context, source.deployment().toString());
         CutOverListener listener = new CutOverListener() {
             @Override
             public void step(String line) {
@@ -329,9 +327,7 @@ public final class RunningCopy implements AutoCloseable {
                 task.close();
                 context.lease().membership().setOutlivesAssignment(false);
                 expectsLeaseRemoval = false;
-                // If the copier was already stopped, it is restarted only for a remote request. Otherwise the copy
-                // ends.
-                if (progressAtStop != null && !(handOver.isRemotelyRequested() && resumeCopier())) {
+                if (progressAtStop != null && !resumeCopier()) {
                     endReason = "Copying had already stopped when the cut-over failed. " + handOver.recoveryAdvice();
                 }
                 isCuttingOver.set(false);

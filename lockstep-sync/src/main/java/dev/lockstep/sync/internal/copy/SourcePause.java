@@ -382,7 +382,7 @@ final class SourcePause implements AutoCloseable {
 
     /**
      * Stops the renewals, and extends and verifies the pause a last time, so that the application can switch. The pause then expires by
-     * itself after {@code duration}, but no sooner than after {@code PAUSE_MILLIS}.
+     * itself after {@code duration}, but no sooner than after {@code PAUSE_MILLIS}. With a duration of zero, {@link #close} ends it.
      *
      * @return how long the pause will last
      */
@@ -390,8 +390,8 @@ final class SourcePause implements AutoCloseable {
         long millis = Math.max(PAUSE_MILLIS, duration.toMillis()); // a server does not shorten a pause
         stopRenewing();
         renewOrAbort(millis);
-        held = true;
-        return Duration.ofMillis(usesClientPause ? millis : 0);
+        held = !duration.isZero();
+        return Duration.ofMillis(usesClientPause && held ? millis : 0);
     }
 
     Duration elapsed() {

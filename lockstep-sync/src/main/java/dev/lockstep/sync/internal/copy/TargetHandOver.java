@@ -25,7 +25,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The last step of a cut-over (the switch of the application from source to target): turns the target into an independent deployment by
- * deleting the metadata keys that the copy has stored there. It can leave a cut-over <em>mark</em>, an entry that keeps a restarted copy
+ * deleting the metadata keys that the copy has stored there. It leaves a cut-over <em>mark</em>, an entry that keeps a restarted copy
  * from overwriting the target. Confined to one thread at a time.
  *
  * <p>The metadata includes a progress <em>record</em> per source shard, a <em>checkpoint</em> (applied stream offset) per slot, and the
@@ -45,7 +45,7 @@ final class TargetHandOver implements AutoCloseable {
 
     private final LeaseKeeper leaseKeeper;
     private final CopyContext context;
-    private final @Nullable String sourceForMark;
+    private final String sourceForMark;
     /** The cut-over mark, once it may have been written; otherwise null. */
     private @Nullable CutOverMark mark;
 
@@ -56,8 +56,8 @@ final class TargetHandOver implements AutoCloseable {
     /** Whether the records are deleted, and deletion of the other metadata keys has not been attempted yet. */
     private boolean cleanUpPending;
 
-    /** @param sourceForMark the source that a mark in the target shall name; null to leave no mark */
-    TargetHandOver(LeaseKeeper leaseKeeper, CopyContext context, @Nullable String sourceForMark) {
+    /** @param sourceForMark the source that the mark names */
+    TargetHandOver(LeaseKeeper leaseKeeper, CopyContext context, String sourceForMark) {
         this.sourceForMark = sourceForMark;
         this.leaseKeeper = leaseKeeper;
         this.context = context;
@@ -68,10 +68,6 @@ final class TargetHandOver implements AutoCloseable {
         void run(TargetNodes primaries) throws RetryLaterException, InterruptedException;
     }
 
-    /** Whether a {@link CutOverRequest} started the cut-over. Only those leave a mark. */
-    boolean isRemotelyRequested() {
-        return sourceForMark != null;
-    }
 
     /** Connects to the target in advance, so that connecting does not lengthen the pause of the source's writes. */
     void connect() throws InterruptedException {
@@ -151,10 +147,7 @@ final class TargetHandOver implements AutoCloseable {
                 "DEL",
                 context.metadataKeys().recordsKey(),
                 context.metadataKeys().slotAssignmentKey());
-        if (sourceForMark == null) {
-            node.call(delete);
-            return;
-        }
+        
         Instant now = Instant.ofEpochSecond(context.wallClockMillis().getAsLong() / 1_000);
         CutOverMark writtenMark =
                 new CutOverMark(context.selection(), now, context.metadataKeys().name(), sourceForMark);
@@ -182,11 +175,11 @@ final class TargetHandOver implements AutoCloseable {
 
     /** What the user has to do if the copy has ended with a failed cut-over. */
     String recoveryAdvice() {
-        return mark != null && markRemovalFailed
-                ? "The target may still be marked as cut over, which prevents sync from overwriting it."
-                        + " Start sync again with --overwrite-cut-over "
-                        + mark.time()
-                : "Start sync again";
+        if (mark != null && markRemovalFailed) {
+            return "The target may still be marked as cut over, which prevents sync from overwriting it."
+                    + " Start sync again with --overwrite-cut-over " + mark.time();
+        }
+        return "Start sync again" + (recordsMayBeGone ? " with --existing replace" : "");
     }
 
     private SyncException removalFailed(RetryLaterException cause) {

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.copy;
 
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.preflight.OverwriteCheck;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.SyncException;
@@ -42,9 +44,11 @@ final class TargetPreparation {
     private final CopyContext context;
     private final CopyOptions options;
     private final CopyEvents events;
+    private final ServerAccess sourceAccess;
     private final InspectedDeployment source;
 
-    TargetPreparation(CopyContext context, CopyEvents events, InspectedDeployment source) {
+    TargetPreparation(CopyContext context, CopyEvents events, ServerAccess sourceAccess, InspectedDeployment source) {
+        this.sourceAccess = sourceAccess;
         this.context = context;
         this.options = context.options();
         this.events = events;
@@ -79,8 +83,9 @@ final class TargetPreparation {
             if (resumes) {
                 return resume(primaries, store, stored);
             }
-            SourceLossGuard lossGuard = new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS);
-            boolean isRebuiltSource = isOtherSource && lossGuard.checkOtherSource(source.configuredAddress());
+            boolean isRebuiltSource = isOtherSource
+                    && new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS)
+                            .checkOtherSource(source.configuredAddress());
             return isRebuiltSource
                     ? restartAllShards(primaries, store, stored)
                     : startNewCopy(primaries, store, stored, isOtherSource);
@@ -118,10 +123,7 @@ final class TargetPreparation {
     private CopyRecord startNewCopy(TargetNodes primaries, TargetStore store, CopyRecord stored, boolean isOtherSource)
             throws RetryLaterException, InterruptedException {
         ExistingKeys existing = new ExistingKeys(primaries, context);
-        if (options.existing == Existing.FAIL) {
-            existing.requireNone(
-                    isOtherSource ? ExistingKeys.Operation.COPY_OVER_OTHER_SOURCE : ExistingKeys.Operation.FIRST_COPY);
-        }
+        boolean ownsKeys = new OverwriteCheck(sourceAccess, primaries, context).requireConsent(isOtherSource);
         register(store);
         if (options.existing == Existing.REPLACE) {
             long keyCount = existing.roughCount();
@@ -139,9 +141,14 @@ final class TargetPreparation {
                     "The target holds a copy of another source ({}); replacing it with a copy of {}",
                     stored.source(),
                     source.identity());
-            store.deleteCopyRecords();
+        }
+        if (isOtherSource || options.existing != Existing.FAIL) {
+            store.deleteCopyRecords(); // also what the guard against lost writes knows of an earlier copy
         }
         store.write(context.selection(), source.identity());
+        if (ownsKeys) {
+            store.markStarted(); // a restart would not find the cut-over mark any more
+        }
         return CopyRecord.EMPTY;
     }
 

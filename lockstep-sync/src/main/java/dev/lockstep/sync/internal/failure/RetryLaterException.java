@@ -70,10 +70,6 @@ public final class RetryLaterException extends Exception implements Message.Carr
         return code;
     }
 
-    /** Reports that the copy waits, because it would empty the target. */
-    public static RetryLaterException emptySource() {
-        return new RetryLaterException(Message.of("sync.source.empty"));
-    }
 
     /** Reports the failure of a future. */
     public static RetryLaterException of(ExecutionException failure) {

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.failure;
 
-/** Ends a copy whose source has lost its data, because the target may hold the last copy of that data. */
+/** Ends a copy whose source has lost writes, because the target may hold their only copy. */
 public final class SourceLostDataException extends OperatorNeededException {
 
     public SourceLostDataException(String message) {

@@ -45,6 +45,11 @@ public record MetadataKeys(String name) {
         return isNamed() ? PREFIX + name + ":" : PREFIX;
     }
 
+    /** How to make a new copy in place of the recorded one, as the end of a sentence. */
+    public String startOverAdvice() {
+        return "delete sync's progress keys (prefix '" + prefix() + "') from the target, and add --existing replace";
+    }
+
     /**
      * The hash with the source's identity, the key selection, and each shard's phase and position. The hash of {@code UNNAMED} also lists
      * the named copies.

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.keywise;
 
+import dev.lockstep.sync.internal.sink.FunctionLibraries;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.RespCommand;
@@ -12,7 +13,6 @@ import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.Arrays;
-import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
@@ -81,7 +81,7 @@ final class FunctionLibraryCopier {
                 }
                 return null;
             }
-            parseLibraries(reply).forEach(wanted::putIfAbsent);
+            FunctionLibraries.parse(reply).forEach(wanted::putIfAbsent);
         }
         return wanted;
     }
@@ -90,11 +90,10 @@ final class FunctionLibraryCopier {
             throws RetryLaterException, InterruptedException {
         for (ServerConnection node : target.connections()) {
             // A target that lacks FUNCTION is an error only if the source has libraries.
-            Map<String, byte[]> present = parseLibraries(wanted.isEmpty() ? node.callOrError(LIST) : node.call(LIST));
-            // A named copy shares the target with other copies. Claiming a library fails if the target has different
-            // code under that name that this copy did not load.
-            if (target.metadataKeys().isNamed()) {
-                present.keySet().retainAll(wanted.keySet()); // the others may belong to other copies
+            Map<String, byte[]> present = FunctionLibraries.parse(wanted.isEmpty() ? node.callOrError(LIST) : node.call(LIST));
+            // Claiming a library fails if the target has different code under that name that this copy did not load.
+            if (target.selection().sharesTarget()) {
+                present.keySet().retainAll(wanted.keySet()); // the others are not this copy's
                 for (Map.Entry<String, byte[]> library : wanted.entrySet()) {
                     if (!Arrays.equals(library.getValue(), present.get(library.getKey()))) {
                         SharedLibraries.claimLibrary(target, library.getValue());
@@ -134,16 +133,4 @@ final class FunctionLibraryCopier {
         return RespCommand.of(ascii("FUNCTION"), ascii("LOAD"), ascii("REPLACE"), code);
     }
 
-    /** The code of each library by its name. */
-    private static Map<String, byte[]> parseLibraries(Reply list) {
-        Map<String, byte[]> libraries = new HashMap<>();
-        for (Reply library : list.elements()) {
-            String name = library.field("library_name").string();
-            byte[] code = library.field("library_code").bytes();
-            if (name != null && code != null) {
-                libraries.put(name, code);
-            }
-        }
-        return libraries;
-    }
 }

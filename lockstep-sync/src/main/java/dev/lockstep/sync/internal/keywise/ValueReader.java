@@ -140,17 +140,6 @@ final class ValueReader {
                 .toList();
     }
 
-    /** How many of these keys the source certainly lacks. */
-    long countMissing(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        long missing = 0;
-        for (Reply reply : executeAtOwners(keys, key -> RespCommand.of(ascii("EXISTS"), key.bytes()))) {
-            if (reply instanceof Reply.Failure failure && !failure.code().isRedirect()) {
-                throw readError(Message.of("sync.keywise.exists-rejected", failure.text()), failure);
-            }
-            missing += reply.number(1) == 0 ? 1 : 0;
-        }
-        return missing;
-    }
 
     /** The answer of each key's owner to one command, which may be an error. */
     List<Reply> executeAtOwners(List<DatabaseKey> keys, Function<DatabaseKey, RespCommand> command)

@@ -1,5 +1,8 @@
 package dev.lockstep.sync.internal.keywise;
 
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.copier.LossDetector;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
 import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.SlotSets;
@@ -72,12 +75,18 @@ final class WorkerGroup {
         return shared.partitions().size();
     }
 
-    /** Checks that the source has not lost its data, and writes the copy's records. Must precede the session's first write. */
+    /** Checks that the source has not lost writes, and writes the copy's records. Must precede the session's first write. */
     void prepare(SourcePrimaries source) throws RetryLaterException, InterruptedException {
         CopyContext context = shared.context();
         // A copy would be in vain while the target is evicting keys.
         evictions.requireEvictionStopped();
-        wasLiveBefore = new SourceDataLossCheck(source, target, store, records, shared).check();
+        SourceLossGuard guard = new SourceLossGuard(context, store, records.copyRecordNumber());
+        wasLiveBefore = !guard.primariesWhenLive().isEmpty();
+        for (SourcePrimaries.Primary primary : source.primaries()) {
+            try (ServerConnection node = shared.source().probe(primary.address())) {
+                new LossDetector(context, target, guard).check(node, source.slotsOf(primary));
+            }
+        }
         evictions.recordBaseline();
         records.writeInitial(source, target, store);
         // Delete the partly built large values of an earlier session.

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.preflight;
 
+import dev.lockstep.sync.internal.server.WriteBlock;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
@@ -64,12 +65,15 @@ public final class CutOverChecks {
      * Checks that the source's writes can be paused, or can be shown to have stopped.
      *
      * @param pauses whether the cut-over pauses writes; if not, the user stops them
+     * @param leavesSourceOpen whether the user accepts that the source takes writes again
      * @throws SyncException if the cut-over would fail
      * @throws OperatorNeededException if a server is temporarily unavailable
      */
-    public void requirePossible(boolean pauses) throws InterruptedException {
+    public void requirePossible(boolean pauses, boolean leavesSourceOpen) throws InterruptedException {
         try {
+            PreflightRun.throwIfBlocking(SelectionCheck.requireMatch(source, options));
             PreflightRun.throwIfBlocking(pauses ? checkPause() : checkWriteCounters());
+            PreflightRun.throwIfBlocking(checkClosing(leavesSourceOpen));
         } catch (RetryLaterException e) {
             throw checkFailed(e);
         }
@@ -106,6 +110,8 @@ public final class CutOverChecks {
      */
     List<Finding> checkAll() throws RetryLaterException, InterruptedException {
         List<Finding> findings = new ArrayList<>(options.writesStopped ? checkWriteCounters() : checkPause());
+        findings.addAll(SelectionCheck.requireMatch(source, options));
+        findings.addAll(checkClosing(options.leavesSourceOpen));
         findings.addAll(checkComparison(source, target));
         String trackingRefusal = ChangeDetection.trackingRefusal(target, target.primaries());
         if (trackingRefusal != null) {
@@ -140,6 +146,28 @@ public final class CutOverChecks {
                         "The source cannot pause writes (" + refusal
                                 + "), so lockstep cut-over will tell you when to stop the writers",
                         "");
+    }
+
+    /** Checks that the source can be closed to writes, and that nothing else needs it. */
+    List<Finding> checkClosing(boolean leavesSourceOpen) throws RetryLaterException, InterruptedException {
+        if (leavesSourceOpen) {
+            return List.of();
+        }
+        String advice = "cut over with --leave-source-open, and make sure that no client keeps writing the copied keys"
+                + " there: such writes would be lost";
+        if (options.selection.isPartial()) {
+            return List.of(new Finding(
+                    Weight.FAILS,
+                    "Only the selection '" + options.selection + "' is copied, so the cut-over cannot close the source to writes",
+                    "Other keys may still be in use, so " + advice));
+        }
+        String refusal = WriteBlock.findRefusal(source);
+        return refusal == null
+                ? List.of()
+                : List.of(new Finding(
+                        Weight.FAILS,
+                        "The cut-over cannot close the source to writes: " + refusal,
+                        "Grant the source's user +config|get +config|set +config|rewrite. Or " + advice));
     }
 
     private List<Finding> checkPause() throws RetryLaterException, InterruptedException {

@@ -1,5 +1,14 @@
 package dev.lockstep.sync.internal.preflight;
 
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.sync.internal.copier.LossDetector;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
+import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
@@ -16,7 +25,6 @@ import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.Membership;
-import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.source.PsyncSupport;
 import dev.lockstep.sync.internal.source.SourceChecks;
@@ -54,10 +62,12 @@ public final class DryRun {
     private final CopyOptions options;
     private final ServerAccess source;
     private final ServerAccess target;
+    private final LongSupplier nanoClock;
     private final LongSupplier wallClockMillis;
     private final PreflightRun startChecks;
 
-    public DryRun(ServerAccess source, ServerAccess target, CopyOptions options, LongSupplier wallClockMillis) {
+    public DryRun(ServerAccess source, ServerAccess target, CopyOptions options, LongSupplier nanoClock, LongSupplier wallClockMillis) {
+        this.nanoClock = nanoClock;
         this.options = options;
         this.source = source;
         this.target = target;
@@ -108,7 +118,7 @@ public final class DryRun {
         DeploymentFacts.StoredCopy storedCopy = DeploymentFacts.StoredCopy.NONE;
         String leaseHolder = null;
         List<Finding> memberConflicts = List.of();
-        boolean hasRecordedLoss = false;
+        
         for (NodeAddress node : target.primaries()) {
             try (ServerConnection probe = target.probe(node)) {
                 // The first primary owns slot 0, which has the copy's records and lease.
@@ -117,7 +127,7 @@ public final class DryRun {
                             .string();
                     memberConflicts = memberConflicts(probe, sourceSide.isSourceOf(targetSide.storedRecord()));
                     storedCopy = storedCopy(probe, storedRecord);
-                    hasRecordedLoss = InspectedDeployment.hasRecordedLoss(probe, metadataKeys());
+                    
                 }
                 targets.add(new ServerInspection(probe)
                         .facts(
@@ -130,8 +140,7 @@ public final class DryRun {
         long writeRate = method.isKeywise() ? -1 : measureWriteRate(primaries);
         List<Finding> findings = new ArrayList<>(PreflightChecks.all(
                 new DeploymentFacts(sources, targets, target.isSharded(), storedCopy, leaseHolder, writeRate),
-                options.selection,
-                options.existing,
+                options,
                 method.isKeywise()));
         if (method.isKeywise()) {
             ChangeDetection detection = ChangeDetection.probe(source, primaries);
@@ -147,45 +156,57 @@ public final class DryRun {
             findings.add(psyncFinding(method, psyncSupport));
             sources.forEach(server -> SourceChecks.checkSnapshot(server).ifPresent(findings::add));
         }
-        // A source that has restarted without its data must not empty the target. An earlier run may have recorded
-        // such a loss.
-        if (!options.acceptsSourceDataLoss && (hasRecordedLoss || (storedCopy.exists() && !method.isKeywise()))) {
-            SourceChecks.checkDataLoss(
-                            sources,
-                            storedRecord.shards().stream()
-                                    .map(ShardRecord::replicationId)
-                                    .toList(),
-                            hasRecordedLoss)
-                    .ifPresent(findings::add);
-        }
         findings.addAll(memberConflicts);
         // A cut-over ends a copy and hands the target to the application. It leaves a mark there, which blocks a
         // restarted copy.
         findings.addAll(startChecks.checkCutOverMarks());
         findings.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
-        // An empty source with a non-empty target suggests that the two were swapped. A named copy is exempt, since
-        // the keys of a shared target may all belong to other copies.
-        if (!metadataKeys().isNamed()
-                && !options.allowsEmptySource
-                && !storedCopy.exists()
-                && isEmpty(sources)
-                && !isEmpty(targets)) {
-            findings.add(new Finding(
-                    Weight.FAILS,
-                    "The source is empty, but the target is not. To protect the target's data, sync"
-                            + " will not start copying until the source has at least one key",
-                    "Did you swap source and target? To empty the target, use --existing replace"));
+        findings.addAll(checkTargetData(sourceSide, targetSide.storedRecord()));
+        if (storedRecord.shards().isEmpty() && !options.endsByCutOver) {
+            findings.addAll(SelectionCheck.requireMatch(source, options));
         }
         findings.addAll(startChecks.checkMethodAndCutOver(method, sources));
         if (!options.endsByCutOver) {
-            findings.add(new CutOverChecks(source, target, options).predictCutOver());
+            CutOverChecks cutOver = new CutOverChecks(source, target, options);
+            findings.add(cutOver.predictCutOver());
+            cutOver.checkClosing(options.leavesSourceOpen)
+                    .forEach(finding -> findings.add(new Finding(Weight.WARNING, finding.message(), finding.advice())));
         }
         findings.addAll(TargetProbes.checkRestore(target, metadataKeys()));
-        findings.addAll(TargetProbes.checkLibraries(source, target, metadataKeys()));
+        findings.addAll(TargetProbes.checkLibraries(source, target, options.selection));
         findings.addAll(startChecks.findMappingConflicts(method));
         findings.addAll(ValueCompatibilityCheck.run(options, source, target));
         findings.addAll(method.isKeywise() ? List.of() : checkSpool(sources));
         return findings;
+    }
+
+    /** The checks with which a start protects the target's data: from a new copy, and from a source that has lost writes. */
+    private List<Finding> checkTargetData(InspectedDeployment sourceSide, CopyRecord stored)
+            throws RetryLaterException, InterruptedException {
+        CopyContext context = new CopyContext(
+                target, "", options.with(next -> next.member = Member.ONLY), warning -> {}, nanoClock, wallClockMillis);
+        try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
+            TargetStore store = new TargetStore(primaries);
+            SourceLossGuard guard = new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS);
+            boolean isOtherSource = stored.isStarted() && !sourceSide.isSourceOf(stored);
+            if (!stored.isStarted() || (isOtherSource && !guard.checkOtherSource(sourceSide.configuredAddress()))) {
+                new OverwriteCheck(source, primaries, context).requireConsent(isOtherSource);
+                return List.of();
+            }
+            for (Shard shard : source.shardsWithSlots()) {
+                try (ServerConnection primary = source.probe(ShardNodes.primary(shard).address())) {
+                    String loss = new LossDetector(context, primaries, guard).findLoss(primary, SlotRange.toSet(shard.slots()));
+                    if (loss != null) {
+                        return List.of(new Finding(Weight.FAILS, loss, ""));
+                    }
+                }
+            }
+            return List.of();
+        } catch (ErrorReplyException e) {
+            return List.of(new Finding(Weight.FAILS, "Cannot check the target's data: " + e.getMessage(), ""));
+        } catch (SyncException | OperatorNeededException e) {
+            return List.of(new Finding(Weight.FAILS, String.valueOf(e.getMessage()), ""));
+        }
     }
 
     /** Finds running members (processes that each copy some slots) whose options or source differ from this copy's. */
@@ -239,9 +260,6 @@ public final class DryRun {
                         "");
     }
 
-    private static boolean isEmpty(List<ServerFacts> servers) {
-        return servers.stream().allMatch(server -> server.keysByDatabase().isEmpty());
-    }
 
     /**
      * Describes what an earlier run has stored in the target. Its metadata keys are counted so that they are not mistaken for user data.

@@ -11,7 +11,6 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.ShardNodes;
-import dev.lockstep.sync.internal.sink.CopyMetadata.Field;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.CopyRegistry;
 import dev.lockstep.sync.internal.sink.DeploymentIdentity;
@@ -49,14 +48,6 @@ public record InspectedDeployment(
         CopyRegistry.Listing registry,
         @Nullable String refusal) {
 
-    /** Whether a copy into this server's deployment was stopped because its source had lost its data. */
-    static boolean hasRecordedLoss(ServerConnection slotZeroOwner, MetadataKeys metadataKeys)
-            throws RetryLaterException, InterruptedException {
-        return slotZeroOwner
-                        .callOrError("HGET", metadataKeys.checkpointKey(0), Field.LOST.name())
-                        .string()
-                != null;
-    }
 
     /**
      * Reads a deployment's identity and records.

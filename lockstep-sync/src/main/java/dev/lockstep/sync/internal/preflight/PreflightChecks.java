@@ -1,8 +1,9 @@
 package dev.lockstep.sync.internal.preflight;
 
+import dev.lockstep.sync.internal.server.WriteBlock;
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import static dev.lockstep.sync.internal.source.SourceChecks.mib;
 
-import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.KeySelection;
@@ -52,20 +53,19 @@ final class PreflightChecks {
     private final DeploymentFacts facts;
     /** The databases and keys that the user wants copied, and their mapping to the target. */
     private final KeySelection selection;
-    /** The {@code --existing} option: what happens to keys that the target already has. */
-    private final Existing existing;
+    private final CopyOptions options;
 
     private final List<Finding> findings = new ArrayList<>();
 
-    private PreflightChecks(DeploymentFacts facts, KeySelection selection, Existing existing) {
+    private PreflightChecks(DeploymentFacts facts, CopyOptions options) {
         this.facts = facts;
-        this.selection = selection;
-        this.existing = existing;
+        this.selection = options.selection;
+        this.options = options;
     }
 
     /** The failures that INFO alone proves. They prevent the start of a copy. */
-    static List<Finding> fatal(DeploymentFacts facts, KeySelection selection) {
-        PreflightChecks checks = new PreflightChecks(facts, selection, Existing.REPLACE);
+    static List<Finding> fatal(DeploymentFacts facts, CopyOptions options) {
+        PreflightChecks checks = new PreflightChecks(facts, options);
         checks.checkDatabases();
         checks.checkEviction();
         return checks.findings.stream()
@@ -74,8 +74,8 @@ final class PreflightChecks {
     }
 
     /** @param keywise whether the source is copied key by key; {@link KeywiseChecks} has more for that */
-    static List<Finding> all(DeploymentFacts facts, KeySelection selection, Existing existing, boolean keywise) {
-        PreflightChecks checks = new PreflightChecks(facts, selection, existing);
+    static List<Finding> all(DeploymentFacts facts, CopyOptions options, boolean keywise) {
+        PreflightChecks checks = new PreflightChecks(facts, options);
         checks.describeSides();
         checks.checkPermissions(keywise);
         checks.checkModules();
@@ -181,9 +181,12 @@ final class PreflightChecks {
         String message = "On target server " + server.address() + ", sync is not allowed to run "
                 + String.join(" or ", refusedKillCommands);
         if (isRefused.test("watch")) {
-            warn(
-                    message + " or watch, so a write may be applied twice after a reconnect",
-                    grantAdvice(refusedKillCommands) + ". Alternatively, grant +watch");
+            String risk = message + " or watch, so a write may be applied twice after a reconnect";
+            if (options.allowsUnfencedTarget) {
+                warn(risk, "Run lockstep verify after each lost connection");
+            } else {
+                fail(risk, grantAdvice(refusedKillCommands) + ", or +watch. To copy anyway, add --allow-unfenced-target");
+            }
         } else {
             ok(message + ", so it will use WATCH to avoid duplicate writes after a reconnect. No action is needed,"
                     + " but this adds load on the target");
@@ -417,29 +420,13 @@ final class PreflightChecks {
                 findings.add(conflict);
             }
         } else if (targetKeys > 0) {
-            switch (existing) {
+            switch (options.existing) {
                 case REPLACE ->
                     warn(
                             "The target has " + Plural.of(targetKeys, "key") + ". Sync will remove any "
                                     + (isPartialCopy ? "selected " : "") + "keys that do not exist in the source",
                             "If you need these keys, choose another target");
-                case FAIL -> {
-                    String message = "The target has " + Plural.of(targetKeys, "key")
-                            + (isPartialCopy
-                                    ? ", and --existing fail does not allow overwriting keys"
-                                    : ", but --existing fail requires it to have none");
-                    String advice = selection.isAll()
-                            ? "Empty the target, or use --existing replace or wipe"
-                            : "Use --existing replace, which affects only the selected keys";
-                    if (isPartialCopy) {
-                        unchecked(
-                                message,
-                                "Sync will not start if any existing key on the target is among those selected for copying. "
-                                        + advice);
-                    } else {
-                        fail(message, advice);
-                    }
-                }
+                case FAIL -> {} // OverwriteCheck decides, since it knows which keys are selected
                 case WIPE ->
                     warn(
                             "The target has " + Plural.of(targetKeys, "key") + ", and "
@@ -458,7 +445,9 @@ final class PreflightChecks {
     private void checkTargetWritable() {
         for (ServerFacts server : facts.targets()) {
             long minReplicas = server.setting("min-replicas-to-write", 0);
-            if (minReplicas > server.number("connected_slaves")) {
+            if (WriteBlock.isBlockingValue(minReplicas)) {
+                ok("A cut-over has closed target server " + server.address() + " to writes, and sync will reopen it");
+            } else if (minReplicas > server.number("connected_slaves")) {
                 fail(
                         "Target server " + server.address() + " rejects writes: min-replicas-to-write is " + minReplicas
                                 + ", but it has "

@@ -119,8 +119,7 @@ public final class PreflightRun {
         throwOrWarn(blocker == null ? List.of() : List.of(blocker));
         // The fatal checks need no stored copy, lease holder (null) or write rate (-1).
         throwOrWarn(PreflightChecks.fatal(
-                new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.StoredCopy.NONE, null, -1),
-                options.selection));
+                new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.StoredCopy.NONE, null, -1), options));
         throwOrWarn(retryAtTarget(() -> checkMethodAndCutOver(method, sources)));
     }
 
@@ -141,9 +140,7 @@ public final class PreflightRun {
                         }
                         if (waits == 0) {
                             LOG.warn(
-                                    "Waiting for target server {} to accept writes. If it was the source of a"
-                                            + " recent cut-over, its writes stay paused for the time set with that"
-                                            + " cut-over's --hold option",
+                                    "Waiting for target server {} to accept writes. If it was the source of a recent cut-over, its writes stay paused for that cut-over's --hold",
                                     probe.node());
                         }
                     }
@@ -220,6 +217,11 @@ public final class PreflightRun {
     /** @throws SyncException if a mapping would turn two keys of the source into one */
     public void checkMapping(PsyncSupport psyncSupport) throws InterruptedException {
         throwOrWarn(retryAtSource(() -> findMappingConflicts(chooseMethod(psyncSupport, CopyRecord.EMPTY))));
+    }
+
+    /** @throws SyncException if the source has keys, but none is selected */
+    public void checkSelection() throws InterruptedException {
+        throwOrWarn(retryAtSource(() -> SelectionCheck.requireMatch(source, options)));
     }
 
     /** Finds the keys of the source that a mapping would turn into one. */

@@ -1,5 +1,17 @@
 package dev.lockstep.sync.internal.preflight;
 
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import java.util.List;
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.sync.internal.server.ScanPage;
+import dev.lockstep.topology.internal.Keyspace;
+import dev.lockstep.sync.internal.key.KeyFilter;
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.KeySelection;
@@ -7,12 +19,64 @@ import dev.lockstep.sync.internal.sink.CopyRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether a copy may resume with a different selection of databases and key patterns. A selection cannot grow, since the target has
+ * Checks a copy's selection of databases and key patterns: it must match a key, and cannot grow when the copy resumes, since the target has
  * only the keys selected so far.
  */
 public final class SelectionCheck {
 
+    private static final int SCAN_COUNT = 1_000;
+
     private SelectionCheck() {}
+
+    /** Scans the source up to the first selected key. A source without any key passes. */
+    static List<Finding> requireMatch(ServerAccess source, CopyOptions options)
+            throws RetryLaterException, InterruptedException {
+        KeySelection selection = options.selection;
+        if (!options.failsOnEmpty || !selection.isPartial()) {
+            return List.of();
+        }
+        boolean hasKeys = false;
+        for (NodeAddress node : source.primaries()) {
+            try (ServerConnection probe = source.probe(node)) {
+                for (Keyspace keyspace : probe.keyspace()) {
+                    hasKeys = true;
+                    if (selection.hasSourceDatabase(keyspace.database())
+                            && hasMatch(probe, keyspace.database(), selection.filter())) {
+                        return List.of();
+                    }
+                }
+            } catch (ErrorReplyException e) {
+                // Without a match a wipe would only destroy, so it needs the proof.
+                return List.of(new Finding(
+                        options.existing == Existing.WIPE ? Weight.FAILS : Weight.WARNING,
+                        "Cannot check that the patterns match a key of the source: " + e.error(),
+                        "Grant the source's user +scan, or add --no-fail-on-empty"));
+            }
+        }
+        return hasKeys
+                ? List.of(new Finding(
+                        Weight.FAILS,
+                        "None of the source's keys matches the selection '" + selection + "'",
+                        "Check --include, --exclude and --databases. If such keys will only be written later, start"
+                                + " sync with --no-fail-on-empty"))
+                : List.of();
+    }
+
+    private static boolean hasMatch(ServerConnection node, int database, KeyFilter filter)
+            throws RetryLaterException, InterruptedException {
+        if (filter.isAll()) {
+            return true;
+        }
+        ScanPage page = new ScanPage(ScanPage.START, List.of());
+        do {
+            RespCommand scan = ScanPage.command(page.cursor(), SCAN_COUNT, filter.scanPattern());
+            page = ScanPage.of(node.callInDatabase(database, List.of(scan), error -> false).get(0), node.node());
+            if (page.keys().stream().anyMatch(filter::selectsUserKey)) {
+                return true;
+            }
+        } while (!page.isLast());
+        return false;
+    }
 
     /**
      * Why a copy with the recorded selection cannot resume with this one; null if it can. It may exclude more.
@@ -33,7 +97,6 @@ public final class SelectionCheck {
                         + (recorded == null ? KeySelection.ALL : recorded)
                         + "', but '" + requested
                         + "' was requested. When resuming, the only change allowed is adding --exclude patterns",
-                "Restart with the same databases and patterns. To start a new full copy instead, delete sync's"
-                        + " progress keys (prefix '" + requested.metadataKeys().prefix() + "') from the target");
+                "Restart with the same databases and patterns. To start a new full copy instead, " + requested.metadataKeys().startOverAdvice());
     }
 }

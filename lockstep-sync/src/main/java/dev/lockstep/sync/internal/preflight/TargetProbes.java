@@ -1,5 +1,8 @@
 package dev.lockstep.sync.internal.preflight;
 
+import dev.lockstep.sync.internal.command.KeySelection;
+import java.util.Map;
+import dev.lockstep.sync.internal.sink.FunctionLibraries;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.RespCommand;
@@ -98,23 +101,18 @@ final class TargetProbes {
         }
     }
 
-    /** Finds function libraries of the source that conflict with those in a target which several named copies share. */
-    static List<Finding> checkLibraries(ServerAccess source, ServerAccess target, MetadataKeys metadataKeys)
+    /** Finds function libraries of the source that conflict with those in a target that the copy shares with others. */
+    static List<Finding> checkLibraries(ServerAccess source, ServerAccess target, KeySelection selection)
             throws RetryLaterException, InterruptedException {
         List<Finding> findings = new ArrayList<>();
-        if (metadataKeys.isNamed()) {
+        if (selection.sharesTarget()) {
             try (ServerConnection from = source.probe(source.primaries().get(0));
                     ServerConnection to = target.probe(target.primaries().get(0))) {
-                if (to.callOrError("FUNCTION", "LIST").elements().isEmpty()) {
+                if (FunctionLibraries.read(to).isEmpty()) {
                     return findings;
                 }
-                for (Reply library :
-                        from.callOrError("FUNCTION", "LIST", "WITHCODE").elements()) {
-                    String name = library.field("library_name").string();
-                    byte[] code = library.field("library_code").bytes();
-                    String conflict = name == null || code == null
-                            ? null
-                            : SharedLibraries.findConflict(to, metadataKeys, name, code);
+                for (Map.Entry<String, byte[]> library : FunctionLibraries.read(from).entrySet()) {
+                    String conflict = SharedLibraries.findConflict(to, selection.metadataKeys(), library.getKey(), library.getValue());
                     if (conflict != null) {
                         findings.add(new Finding(Weight.FAILS, conflict, ""));
                     }

@@ -79,7 +79,7 @@ record CopySession(
 
     /**
      * Records in the target that the shard has caught up, and which server process is its primary. From then on, the loss guard keeps a
-     * source that restarts without its data from emptying the target. Call this before reporting the shard as caught up.
+     * source that has lost writes from removing them in the target. Call this before reporting the shard as caught up.
      */
     void armLossGuard() throws RetryLaterException, InterruptedException {
         SourceProcess primary = SourceProcess.UNKNOWN;

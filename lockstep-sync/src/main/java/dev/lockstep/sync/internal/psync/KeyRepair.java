@@ -212,13 +212,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             LOG.info("Cannot read keys from the source to repair them on the target: {}; retrying", e.getMessage());
             return;
         } catch (SourceReader.ValueTooLargeException e) {
-            DatabaseKey key = context.selection().toTargetKey(e.key);
-            if (!suspectKeys.exemptIfPrecautionary(key)) {
-                throw new DivergenceException(String.valueOf(e.getMessage()));
-            }
-            repaired.add(key);
-            LateWriteRepairs.warnOfSkippedPrecaution(context, String.valueOf(e.getMessage()));
-            return;
+            throw new DivergenceException(String.valueOf(e.getMessage()));
         }
         LongSummaryStatistics offsets = pendingValues.values().stream()
                 .mapToLong(SourceReader.Value::offset)

@@ -84,7 +84,7 @@ final class LateWriteDetector {
         this.expiries = new TargetExpiries(session, clock);
         this.fieldExpiries = new FieldExpiries(
                 context.newHash(), () -> context.memory().bytesPerShard(MemoryBudget.Use.FIELD_EXPIRY_TIMES));
-        this.repairs = new LateWriteRepairs(session, suspectKeys, () -> lagging);
+        this.repairs = new LateWriteRepairs(session, suspectKeys);
         this.missingKeys = new ExpiryTable(() -> context.memory().bytesPerShard(MemoryBudget.Use.MISSING_KEYS));
     }
 
@@ -170,11 +170,11 @@ final class LateWriteDetector {
         if (command == ReplicatedCommand.SWAPDB && !expiries.isEmpty()) {
             trackedSinceMillis = clock.nowMillis(); // the missing keys are listed under their former databases
         } else if (command == ReplicatedCommand.SORT && !expiries.isEmpty() && hasKeyPattern(each.args())) {
-            repairs.addPrecautionary(each);
+            repairs.addWritten(each);
         } else if (command != null) {
             switch (fieldExpiries.onCommitted(command, each, reply, clock, lagging)) {
                 case LATE -> repairs.add(each, 1);
-                case UNCERTAIN -> repairs.addPrecautionary(each);
+                case UNCERTAIN -> repairs.addWritten(each);
                 case IN_TIME -> {}
             }
         }
@@ -209,7 +209,7 @@ final class LateWriteDetector {
         if (missingKeys.get(check.keyHash()) > NONE || (mayBeUntracked && check.use() == KeyUse.RENEW)) {
             repairs.add(check.command(), check.keyIndex());
         } else if (mayBeUntracked) {
-            repairs.addPrecautionary(check.command());
+            repairs.addWritten(check.command());
         }
     }
 
@@ -250,7 +250,7 @@ final class LateWriteDetector {
     /** Handles a command that an earlier session has applied, and may not have lived to check. */
     void onReplayed(TargetCommand command) throws InterruptedException {
         if (!expiries.isEmpty() && inputIndexes(command.args()).length > 0) {
-            repairs.addPrecautionary(command);
+            repairs.addWritten(command);
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.psync;
 
+import dev.lockstep.sync.internal.copier.SourceCopier.Backlog;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
@@ -86,8 +87,7 @@ public final class PsyncCopier implements SourceCopier {
             coverage.markOrderLost(mismatchReason);
         } else {
             throw new SyncException("The target holds a copy of a different source: " + mismatchReason
-                    + ". To start a new full copy, delete the sync metadata on the target (all keys with the prefix '"
-                    + context.metadataKeys().prefix() + "')");
+                    + ". To start a new full copy, " + context.metadataKeys().startOverAdvice());
         }
         if (source.isSharded()) {
             supervisor.start();

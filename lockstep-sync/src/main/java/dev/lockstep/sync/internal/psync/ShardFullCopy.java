@@ -152,9 +152,9 @@ final class ShardFullCopy implements AutoCloseable {
         if (preexistingRequest != null) {
             preexistingRequest.close();
         }
-        // Remove the target's function libraries that no shard has, but only if this process is the target's sole
-        // writer. Otherwise another named copy, or another process (member) of this copy, may have loaded them.
-        if (!context.metadataKeys().isNamed() && context.options().member.isOnly()) {
+        // Remove the target's function libraries that no shard has, unless others may have loaded them: another
+        // application, another copy, or another process (member) of this copy.
+        if (!context.selection().sharesTarget() && context.options().member.isOnly()) {
             context.libraries()
                     .onSnapshotCopied(
                             session.shardNumber(),

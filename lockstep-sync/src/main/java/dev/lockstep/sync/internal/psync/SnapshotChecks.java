@@ -1,18 +1,16 @@
 package dev.lockstep.sync.internal.psync;
 
+import dev.lockstep.sync.internal.copier.LossDetector;
 import dev.lockstep.sync.internal.apply.ModuleTypeProbe;
 import dev.lockstep.sync.internal.apply.SnapshotInspector;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SourceLostDataException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.key.KeyHashSet;
 import dev.lockstep.sync.internal.key.KeyMapping;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.SourceLossGuard;
-import dev.lockstep.sync.internal.sink.SourceProcess;
-import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.topology.Message;
@@ -20,19 +18,16 @@ import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks that a source shard's snapshot may replace the target's keys, before any of it is applied: the source has not lost its data and is
- * not empty, the target can hold all values, and no two keys are mapped to one. Confined to one thread.
+ * Checks that a source shard's snapshot may replace the target's keys, before any of it is applied: the source has not lost writes,
+ * the target can hold all values, and no two keys are mapped to one. Confined to one thread.
  */
 final class SnapshotChecks {
 
-    /** The recorded phases which show that the copy has been live (caught up with the source) before. */
-    private static final Set<ShardRecord.Phase> AFTER_LIVE = Set.of(ShardRecord.Phase.LIVE, ShardRecord.Phase.BEHIND);
 
     private static final long POLL_MILLIS = 20;
 
@@ -63,11 +58,8 @@ final class SnapshotChecks {
     void run(@Nullable ShardRecord stored) throws RetryLaterException, InterruptedException {
         SnapshotFile snapshot = generation.snapshot();
         if (snapshot != null) {
-            SnapshotInspector inspector = new SnapshotInspector(snapshot);
-            if (!checkLossUnlessAccepted(stored, inspector) && !context.options().allowsEmptySource) {
-                checkSourceHasKeys(inspector);
-            }
-            checkValuesFit(inspector);
+            checkLoss(stored);
+            checkValuesFit(new SnapshotInspector(snapshot));
         }
         if (stored != null) { // for a first copy, the checks at startup have covered this
             checkNoConflicts();
@@ -103,102 +95,28 @@ final class SnapshotChecks {
         session.checkHealth(generation);
     }
 
-    /**
-     * If the copy has been live before, checks that the source has not lost its data since. Returns true if the check was skipped because
-     * the user accepts any loss.
-     */
-    private boolean checkLossUnlessAccepted(@Nullable ShardRecord stored, SnapshotInspector inspector)
-            throws RetryLaterException, InterruptedException {
-        // The guard throws if the snapshot lacks more than half of the target's keys, and records that loss in the
-        // target. It also remembers which server process was the primary when the copy was last live.
+    private void checkLoss(@Nullable ShardRecord stored) throws RetryLaterException, InterruptedException {
         SourceLossGuard guard = session.lossGuard();
-        SourceProcess primaryWhenLive = guard.primaryWhenLive(session.shardNumber());
-        boolean hasRecordedLoss = guard.hasRecordedLoss();
-        boolean wasLive = primaryWhenLive != null || (stored != null && AFTER_LIVE.contains(stored.phase()));
-        if (!wasLive && !hasRecordedLoss) {
-            return false;
+        boolean isFirstCopy = stored == null && !guard.wasLive() && !guard.hasRecordedLoss();
+        if (isFirstCopy || (stored != null && stored.replicationId().equals(generation.origin().replicationId()))) {
+            return;
         }
-        if (guard.clearLossIfAccepted()) {
-            return true;
-        }
-        if (hasRecordedLoss || !isSameSource(stored, primaryWhenLive)) {
-            try {
-                guard.check(session.shardNumber(), "a change of replication ID", missingKeyCounter(inspector));
-            } catch (SourceLostDataException e) {
-                // the source may have its data back at the next start
-                session.source().abandon(generation, "the source has lost its data");
-                throw e;
-            }
-        }
-        return false;
-    }
-
-    /**
-     * Whether the snapshot continues the data that was copied before: it has the same replication ID, or comes from the same server
-     * process. The second test is needed because a running server gets a new replication ID after repl-backlog-ttl without a replica.
-     */
-    private boolean isSameSource(@Nullable ShardRecord stored, @Nullable SourceProcess primaryWhenLive)
-            throws RetryLaterException, InterruptedException {
-        if (stored != null && stored.replicationId().equals(generation.origin().replicationId())) {
-            return true;
-        }
-        if (primaryWhenLive == null || !session.reader().process().isContinuationOf(primaryWhenLive)) {
-            return false;
-        }
-        // The unchanged process proves nothing about a snapshot with another replication ID.
+        // The primary is checked, which proves nothing about a snapshot with another replication ID.
         if (!session.reader().position().replicationId().equals(generation.replicationId())) {
             session.source().abandon(generation, "the replication ID has changed");
             throw new RetryLaterException(Message.of("sync.psync.snapshot-id"));
         }
-        return true;
-    }
-
-    private SourceLossGuard.SuspectShard missingKeyCounter(SnapshotInspector inspector) {
-        return new SourceLossGuard.SuspectShard() {
-            @Override
-            public TargetSweep.KeyCount countKeys() throws RetryLaterException, InterruptedException {
-                KeyHashSet snapshotKeys = context.newBoundedKeySet();
-                TargetSweep.KeyCount sum = new TargetSweep.KeyCount(0, 0);
-                // If the snapshot's key hashes do not fit into memory, they are processed in partitions. Each pass
-                // scans the target, and counts the keys of one partition that the snapshot lacks.
-                do {
-                    readSnapshot(() -> inspector.forEach((database, key) -> {
-                        DatabaseKey atTarget = context.selection().toTargetKey(new DatabaseKey(database, key));
-                        snapshotKeys.add(atTarget.database(), atTarget.name());
-                    }));
-                    TargetSweep.KeyCount part = session.sweep().count(snapshotKeys);
-                    sum = new TargetSweep.KeyCount(part.total(), sum.missingAtSource() + part.missingAtSource());
-                } while (snapshotKeys.nextPartition());
-                return sum;
-            }
-
-            @Override
-            public String primary() throws RetryLaterException, InterruptedException {
-                return session.reader().primary();
-            }
-        };
-    }
-
-    /** An empty source is usually the wrong one, or has lost its data. So it empties the target only if the user asked for that. */
-    private void checkSourceHasKeys(SnapshotInspector inspector) throws RetryLaterException, InterruptedException {
-        long metadataKeyCount;
         try {
-            metadataKeyCount = inspector.countIfOnlyMetadataKeys();
-        } catch (IOException e) {
-            throw session.spoolReadFailure(generation, e);
+            new LossDetector(context, session.primaries(), guard).check(session.reader().connection(), session.slots().get());
+        } catch (SourceLostDataException e) {
+            // the source may have its data back at the next start
+            session.source().abandon(generation, "the source has lost writes");
+            throw e;
         }
-        // Negative if the snapshot has keys other than a copy's metadata.
-        if (metadataKeyCount < 0 || !session.sweep().hasKeys()) {
-            return;
-        }
-        if (session.reader().keyCount() > metadataKeyCount) {
-            session.source().abandon(generation, "the source was empty");
-            throw new RetryLaterException(Message.of("sync.source.no-longer-empty"));
-        }
-        passBarrier(); // an empty shard must not block the other shards
-        session.progress().onSourceEmpty();
-        throw RetryLaterException.emptySource();
     }
+
+
+
 
     /** Fails if the target cannot hold some value, before the copy has replaced any key of the target. */
     private void checkValuesFit(SnapshotInspector inspector) throws RetryLaterException, InterruptedException {

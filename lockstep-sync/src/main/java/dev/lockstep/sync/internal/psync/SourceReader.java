@@ -18,7 +18,6 @@ import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
-import dev.lockstep.topology.internal.Keyspace;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -44,13 +43,12 @@ final class SourceReader implements AutoCloseable {
 
     /** A value does not fit into the memory for repairs. */
     static final class ValueTooLargeException extends Exception {
-        final transient DatabaseKey key;
+        
 
         ValueTooLargeException(DatabaseKey key, long bytes) {
             super("the " + key + " must be copied again, but is too large to re-read from the source (" + bytes
                     + " bytes; the limit is " + MAX_VALUE_BYTES + ")");
-            this.key = key;
-        }
+            }
     }
 
     /**
@@ -270,9 +268,9 @@ final class SourceReader implements AutoCloseable {
         return nodes.deployment();
     }
 
-    /** The address of the shard's primary, as text for the user. */
-    String primary() throws RetryLaterException, InterruptedException {
-        return nodes.connectionTo(shard).toString();
+    /** The connection to the shard's primary. */
+    ServerConnection connection() throws RetryLaterException, InterruptedException {
+        return nodes.connectionTo(shard);
     }
 
     SourceProcess process() throws RetryLaterException, InterruptedException {
@@ -280,10 +278,6 @@ final class SourceReader implements AutoCloseable {
                 call(RespCommand.of("INFO", "server")).info(), call(INFO).info());
     }
 
-    /** How many keys the shard has now, in all databases. */
-    long keyCount() throws RetryLaterException, InterruptedException {
-        return Keyspace.totalKeys(nodes.connectionTo(shard).keyspace());
-    }
 
     /** @param replies begin with those to DUMP, the expiry query, and TIME if the expiry is relative */
     private static Value parseValue(DatabaseKey key, List<Reply> replies, ExpiryQuery expiryQuery, Position position) {

@@ -68,11 +68,7 @@ final class SuspectKeys {
      */
     private final Map<DatabaseKey, Set<ByteBuffer>> fields = new HashMap<>();
 
-    /** The suspect keys of which nothing shows a lasting difference. They are not worth a full copy. */
-    private final Set<DatabaseKey> precautionary = new HashSet<>();
 
-    /** The keys that were too large for a precautionary repair. */
-    private final Set<DatabaseKey> exempt = new HashSet<>();
 
     private final Queue<Report> reports = new ConcurrentLinkedQueue<>();
     private final KeySelection selection;
@@ -146,7 +142,7 @@ final class SuspectKeys {
      * @throws DivergenceException if there are too many suspect keys, so that a new full copy is needed
      */
     void add(DatabaseKey key) {
-        precautionary.remove(key);
+        
         fields.remove(key);
         if (selection.selectsUserKey(key) && offsetBySuspectKey.putIfAbsent(key, appliedOffset) == null) {
             unpersisted.add(key);
@@ -159,24 +155,16 @@ final class SuspectKeys {
         }
     }
 
-    /** Adds the keys that a command writes as a precaution. Returns false, and adds none, if half of the capacity is taken. */
-    boolean addPrecautionary(int database, RespCommand args) {
-        if (spareCapacity(MAX_KEYS) <= 0) {
-            return false;
+    /** Adds the keys that a command writes. */
+    void addWritten(int database, RespCommand args) {
+        ReplicatedCommand command = Objects.requireNonNull(ReplicatedCommand.of(args));
+        for (DatabaseKey key : keysAt(command.writtenKeyIndexes(args), command, database, args)) {
+            if (!contains(key)) {
+                add(key);
+            }
         }
-        addWritten(Objects.requireNonNull(ReplicatedCommand.of(args)), database, args, /* isPrecaution= */ true);
-        return true;
     }
 
-    /** Gives up the repair of a key, now and later, if that is only a precaution. Returns whether it is. */
-    boolean exemptIfPrecautionary(DatabaseKey key) {
-        boolean isPrecaution = precautionary.contains(key);
-        if (isPrecaution) {
-            exempt.add(key);
-            markRepaired(key);
-        }
-        return isPrecaution;
-    }
 
     private long maxKeys() {
         return Math.min(MAX_KEYS, maxHeapBytes.getAsLong() / MemoryBudget.LISTED_KEY_BYTES);
@@ -240,31 +228,15 @@ final class SuspectKeys {
         }
         // SORT may read keys that it does not name.
         boolean usesSuspectKey = command == ReplicatedCommand.SORT;
-        boolean isPrecaution = !usesSuspectKey || precautionary.size() == offsetBySuspectKey.size();
         for (DatabaseKey key : keysOf(database, args)) {
-            if (contains(key)) {
-                usesSuspectKey = true;
-                isPrecaution &= precautionary.contains(key);
-            }
+            usesSuspectKey |= contains(key);
         }
         if (usesSuspectKey) {
-            addWritten(command, database, args, isPrecaution);
+            addWritten(database, args);
         }
         return usesSuspectKey;
     }
 
-    private void addWritten(ReplicatedCommand command, int database, RespCommand args, boolean isPrecaution) {
-        for (DatabaseKey key : keysAt(command.writtenKeyIndexes(args), command, database, args)) {
-            if (!contains(key) && !(isPrecaution && exempt.contains(key))) {
-                add(key);
-                if (isPrecaution && contains(key)) {
-                    precautionary.add(key);
-                }
-            } else if (!isPrecaution) {
-                precautionary.remove(key);
-            }
-        }
-    }
 
     /** After a SWAPDB, a key that is suspect in one of the two databases is suspect in both. */
     private void swap(int database, int otherDatabase) {
@@ -330,7 +302,7 @@ final class SuspectKeys {
 
     /** The key equals the source's again. */
     void markRepaired(DatabaseKey key) {
-        precautionary.remove(key);
+        
         fields.remove(key);
         offsetBySuspectKey.remove(key);
         upstreamValues.remove(key);
@@ -356,7 +328,7 @@ final class SuspectKeys {
     void clear() {
         reports.clear();
         upstreamValues.clear();
-        precautionary.clear();
+        
         fields.clear();
         offsetBySuspectKey.clear();
         unpersisted.clear();

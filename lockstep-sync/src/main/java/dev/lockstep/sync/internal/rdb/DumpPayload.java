@@ -97,7 +97,7 @@ public final class DumpPayload {
         return code == RdbType.MODULE_2.code || code >= MIN_OPCODE;
     }
 
-    private static StoredValue parseValue(ByteBuffer payload) throws IOException, InterruptedException {
+    static StoredValue parseValue(ByteBuffer payload) throws IOException, InterruptedException {
         byte[] footer = new byte[Math.min(payload.limit(), RestorePayload.FOOTER_BYTES)];
         int end = payload.limit() - footer.length;
         payload.get(end, footer);

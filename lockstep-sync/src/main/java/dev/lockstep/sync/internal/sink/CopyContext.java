@@ -52,7 +52,7 @@ public final class CopyContext {
     private final CopyOptions options;
     private final Throttle throttle;
     private final Consumer<String> warnings;
-    private final Set<Integer> shardsEverLive = ConcurrentHashMap.newKeySet();
+    
     private final SecureRandom random = new SecureRandom();
 
     /** The random key of the hash function. Hashes are therefore comparable only within this run. */
@@ -77,7 +77,7 @@ public final class CopyContext {
         this.target = target;
         this.timeout = target.deployment().timeout();
         this.lease = new TargetLease(target, new CopyRegistry(options.selection, source), options);
-        this.fence = new Fence(lease, warnings);
+        this.fence = new Fence(lease, options.allowsUnfencedTarget, warnings);
         this.options = options;
         this.throttle = options.newThrottle(nanoClock);
         this.warnings = warnings;
@@ -106,6 +106,10 @@ public final class CopyContext {
     /** Opens a separate connection to a node, for commands that would disturb the connection that carries the copied data. */
     public TargetNode connectExtra(TargetNode primary) throws RetryLaterException, InterruptedException {
         return TargetNodes.open(primary.address(), this);
+    }
+
+    public Throttle throttle() {
+        return throttle;
     }
 
     public MemoryBudget memory() {
@@ -206,14 +210,7 @@ public final class CopyContext {
         return key;
     }
 
-    /** Whether the copy of this source shard has been live (caught up with the source) since this process started it. */
-    boolean hasBeenLive(int shardNumber) {
-        return shardsEverLive.contains(shardNumber);
-    }
 
-    void markLive(int shardNumber) {
-        shardsEverLive.add(shardNumber);
-    }
 
     public Consumer<String> warnings() {
         return warnings;

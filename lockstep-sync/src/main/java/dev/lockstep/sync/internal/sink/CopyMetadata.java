@@ -20,9 +20,12 @@ public final class CopyMetadata {
         EVICTED(true),
         /** For each shard: the epoch millisecond up to which the target has the writes of its primary. */
         SYNCED(true),
+        /** For each shard: the epoch millisecond at which its copy last became live. */
+        LIVE_AT(true),
+
         /** The addresses that the user had given for the source when a shard was last live. */
         SOURCE(false),
-        /** The number and the server of a shard that has lost its data, until the user accepts that or the shard is live. */
+        /** The number and the server of a shard that has lost writes, until the user accepts that or the shard is live. */
         LOST(false);
 
         private final boolean isPerShard;

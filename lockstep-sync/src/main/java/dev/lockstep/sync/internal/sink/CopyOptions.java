@@ -31,13 +31,16 @@ public final class CopyOptions implements Cloneable {
 
     public long maxSpoolBytes = 8L << 30;
     /** What a new copy does with the keys that the target already has. */
-    public Existing existing = Existing.REPLACE;
+    public Existing existing = Existing.FAIL;
 
     /** Whether a restart refuses another deployment at the target's address. */
     public boolean pinsTarget;
 
-    /** Whether an empty source may empty the target. */
-    public boolean allowsEmptySource;
+    /** Whether a selection that matches none of the source's keys is refused. */
+    public boolean failsOnEmpty = true;
+
+    /** Whether to write to a target that cannot reject the delayed writes of a lost connection. */
+    public boolean allowsUnfencedTarget;
 
     /** The keys to copy. */
     public KeySelection selection = KeySelection.ALL;
@@ -49,12 +52,15 @@ public final class CopyOptions implements Cloneable {
     public SyncListener listener = SyncListener.NONE;
     /** Whether to start even if the replication backlog would fill the {@code maxmemory} of the source. */
     public boolean ignoresSourceMemory;
-    /** Whether a source that has lost its data may overwrite the target. */
-    public boolean acceptsSourceDataLoss;
+    /** A shard that was last live before this time may follow a source that has lost writes. */
+    public Instant acceptsLossUpTo = Instant.EPOCH;
     /** Whether the copy will end with a cut-over, which hands the target over to the application. */
     public boolean endsByCutOver;
     /** Whether the operator stops the source's writers for the cut-over, so that no pause is needed. */
     public boolean writesStopped;
+
+    /** Whether the source accepts writes again after the cut-over. */
+    public boolean leavesSourceOpen;
     /** A target that was cut over at or before this time may be overwritten. A later cut-over stops the copy. */
     public Instant overwritesCutOverUpTo = Instant.EPOCH;
 

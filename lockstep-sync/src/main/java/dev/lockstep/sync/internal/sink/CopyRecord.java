@@ -101,8 +101,7 @@ public record CopyRecord(
             } catch (IllegalArgumentException e) {
                 throw new OperatorNeededException(
                         "Invalid value in the sync metadata on the target: " + field + "=\"" + value
-                                + "\". To start a new full copy, delete the keys with the prefix '"
-                                + metadataKeys.prefix() + "'",
+                                + "\". To start a new full copy, " + metadataKeys.startOverAdvice(),
                         e);
             }
         }

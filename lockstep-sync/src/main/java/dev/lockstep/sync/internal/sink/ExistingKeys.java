@@ -81,8 +81,8 @@ public final class ExistingKeys {
 
     /** What needs the target to be empty, with its parts of the error message. */
     public enum Operation {
-        FIRST_COPY("not written by an earlier sync", ""),
-        COPY_OVER_OTHER_SOURCE("copied from another source", ""),
+        FIRST_COPY("not written by this sync", "Check that --from and --to are not swapped. "),
+        COPY_OVER_OTHER_SOURCE("copied from another source", "Check --from and --to. "),
         LOAD("not loaded from these files", "To add only the missing keys, use --existing keep. ");
 
         private final String origin;

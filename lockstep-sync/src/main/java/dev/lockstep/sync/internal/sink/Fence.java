@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.sink;
 
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
@@ -43,6 +44,7 @@ public final class Fence {
 
     private final TargetLease lease;
     private final Permits permits;
+    private final boolean allowsUnfenced;
     private final Consumer<String> warnings;
     private final AtomicLong writerCounter = new AtomicLong();
     private final Set<String> openWriterNames = ConcurrentHashMap.newKeySet();
@@ -51,7 +53,9 @@ public final class Fence {
 
     private volatile boolean usesPermits = true;
 
-    Fence(TargetLease lease, Consumer<String> warnings) {
+    /** @param allowsUnfenced whether a writer is admitted although no successor could fence it */
+    Fence(TargetLease lease, boolean allowsUnfenced, Consumer<String> warnings) {
+        this.allowsUnfenced = allowsUnfenced;
         this.lease = lease;
         this.permits = new Permits(lease.registry().metadataKeys());
         this.warnings = warnings;
@@ -87,12 +91,12 @@ public final class Fence {
         // On each node that refuses CLIENT KILL, give the writer a permit. enforce() returns why that failed, or null.
         for (TargetNode primary : fenceFormerWriters(writer)) {
             String refusal = usesPermits ? permits.enforce(writer, primary, writer.clientName()) : null;
-            if (refusal != null) {
-                warnings.accept("Target node " + primary.address()
+            if (refusal != null && !allowsUnfenced) {
+                throw new OperatorNeededException("Target node " + primary.address()
                         + " rejects CLIENT LIST or CLIENT KILL, and " + refusal
-                        + ". After a reconnect, a delayed write from the old connection may therefore be applied twice or"
-                        + " overwrite a newer value. Grant the target user +client|list and +client|kill, or +watch"
-                        + " if that permission is missing. If you cannot, run lockstep verify after each lost"
+                        + ". After a reconnect, a delayed write from the old connection could therefore be applied twice or"
+                        + " overwrite a newer value. Grant the target user +client|list and +client|kill, or +watch."
+                        + " To copy anyway, add --allow-unfenced-target, and run lockstep verify after each lost"
                         + " connection");
             }
         }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.sink;
 
+import java.util.TreeMap;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
@@ -39,6 +40,24 @@ public final class FunctionLibraries {
     public static @Nullable String parseName(String code) {
         Matcher name = NAME.matcher(code);
         return name.find() ? name.group(1) : null;
+    }
+
+    /** The code of a server's libraries by name; empty if it does not list them. */
+    public static Map<String, byte[]> read(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return parse(node.callOrError("FUNCTION", "LIST", "WITHCODE"));
+    }
+
+    /** Reads the reply to {@code FUNCTION LIST WITHCODE}. */
+    public static Map<String, byte[]> parse(Reply list) {
+        Map<String, byte[]> libraries = new TreeMap<>();
+        for (Reply library : list.elements()) {
+            String name = library.field("library_name").string();
+            byte[] code = library.field("library_code").bytes();
+            if (name != null && code != null) {
+                libraries.put(name, code);
+            }
+        }
+        return libraries;
     }
 
     /** Called before a replication stream changes a library. */

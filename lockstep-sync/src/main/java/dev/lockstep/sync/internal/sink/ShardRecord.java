@@ -215,8 +215,7 @@ public record ShardRecord(
             throw new OperatorNeededException(
                     "Cannot parse the target's shard record number " + shardNumber + ": \"" + text + "\" ("
                             + (e instanceof NumberFormatException ? "invalid number" : e.getMessage())
-                            + "). The record may have been written by a newer version. To start a new full copy,"
-                            + " delete the keys with the prefix '" + metadataKeys.prefix() + "'",
+                            + "). The record may have been written by a newer version. To start a new full copy, " + metadataKeys.startOverAdvice(),
                     e);
         }
     }

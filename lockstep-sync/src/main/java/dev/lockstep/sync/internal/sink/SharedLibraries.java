@@ -15,8 +15,8 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Protects Redis function libraries when several sync jobs (copies, each with a {@code --copy-name}) share a target: no copy may replace or
- * remove another copy's libraries.
+ * Protects the function libraries of others in a target that a copy shares, because it has a name, filters or mappings. Such a copy removes
+ * no library, and replaces only its own.
  */
 public final class SharedLibraries {
     /* A copy claims a library with FUNCTION LOAD, without REPLACE, on the owner of slot 0, so only one copy can succeed. That copy records
@@ -28,12 +28,12 @@ public final class SharedLibraries {
     private SharedLibraries() {}
 
     /**
-     * Must precede the loading of a library with REPLACE. Does nothing for a copy without a name.
+     * Must precede the loading of a library with REPLACE. Does nothing for a copy that has the whole target.
      *
      * @throws OperatorNeededException if the target has other code under that name, which this copy has not brought
      */
     public static void claimLibrary(TargetNodes target, byte[] code) throws RetryLaterException, InterruptedException {
-        if (!target.metadataKeys().isNamed()) {
+        if (!target.selection().sharesTarget()) {
             return;
         }
         ServerConnection node = target.recordsConnection();
@@ -57,7 +57,7 @@ public final class SharedLibraries {
         }
     }
 
-    /** Why a named copy may not put this library in place of the target's; null if it may. It only reads. */
+    /** Why the copy may not put this library in place of the target's; null if it may. It only reads. */
     public static @Nullable String findConflict(
             ServerConnection node, MetadataKeys metadataKeys, String name, byte[] code)
             throws RetryLaterException, InterruptedException {
@@ -71,9 +71,7 @@ public final class SharedLibraries {
                                 && !Arrays.equals(library.field("library_code").bytes(), code));
         return differs
                 ? "The function library '" + name
-                        + "' on the target differs from the source's, and was not created by the sync '"
-                        + metadataKeys.name()
-                        + "'. Make the two libraries identical, or run FUNCTION DELETE on the target if the library"
+                        + "' on the target differs from the source's, and was not created by this sync. Make the two libraries identical, or run FUNCTION DELETE on the target if the library"
                         + " is unused. Then restart sync"
                 : null;
     }
@@ -85,12 +83,12 @@ public final class SharedLibraries {
      */
     public static boolean shouldForward(TargetNodes target, RespCommand command)
             throws RetryLaterException, InterruptedException {
-        if (!target.metadataKeys().isNamed()) {
+        if (!target.selection().sharesTarget()) {
             return true;
         }
         if (command.argEquals(1, "RESTORE")) {
             throw new DivergenceException(
-                    "the source ran FUNCTION RESTORE, and the target has function libraries from other syncs");
+                    "the source ran FUNCTION RESTORE, and the target may have function libraries of others");
         }
         if (!command.argEquals(1, "LOAD")) {
             return false;

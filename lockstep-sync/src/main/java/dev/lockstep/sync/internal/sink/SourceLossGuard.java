@@ -1,47 +1,30 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.failure.SourceLostDataException;
-import dev.lockstep.sync.internal.sink.CopyMetadata.Field;
-import dev.lockstep.topology.Deployment;
-import java.util.Locale;
-import java.util.Map;
+import dev.lockstep.sync.internal.server.Reply;
 import java.util.Objects;
-import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import dev.lockstep.sync.internal.failure.SourceLostDataException;
+import java.util.regex.Matcher;
+import java.util.Set;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Deployment;
+import java.util.regex.Pattern;
+import java.util.Map;
+import java.time.Instant;
+import java.util.HashSet;
+import dev.lockstep.sync.internal.sink.CopyMetadata.Field;
 
 /**
- * Prevents a source shard that has restarted without its data from emptying the target. Confined to one thread.
- *
- * <p>Applications write again at once, so such a source is hardly ever empty. It counts as having lost its data if it lacks more than half
- * of the target's keys. The loss is recorded in the target, and stops the copy unless the user passes {@code --accept-loss}. The caller
- * skips the check if it has seen all of the source's changes, since missing keys were then deleted on purpose.
+ * Stores in the target what a copy needs to notice that its source has lost writes, and a loss that was noticed. A recorded loss stops the
+ * copy until the user accepts it, or a server with the writes takes over. Both copy methods use the same fields, so the guard survives a
+ * switch between them. Confined to one thread.
  */
 public final class SourceLossGuard {
 
-    /* The guard stores these metadata fields in the target:
-     * LIVE, PARENT: run ID and master_replid2 of a shard's primary when the copy was last caught up.
-     * SOURCE: the configured address of the source.
-     * LOST: "<shard number> <primary address>" of a detected loss.
-     * The PSYNC copy and the key-by-key copy use the same fields, so the guard survives a switch between them. */
-
-    /**
-     * The shard number for a guard that covers all shards. The key-by-key copy, which scans the source instead of using PSYNC, passes it.
-     */
+    /** The shard number for a guard that covers all shards, as that of a key-by-key copy does. */
     public static final int ALL_SHARDS = 0;
 
-    private static final Logger LOG = LoggerFactory.getLogger(SourceLossGuard.class);
-
-    /** A source shard that may have lost its data, because the copy has not seen all its changes. */
-    public interface SuspectShard {
-
-        /** How many keys of the shard the target has, and how many of them the source lacks. */
-        TargetSweep.KeyCount countKeys() throws RetryLaterException, InterruptedException;
-
-        /** The address of its primary. */
-        String primary() throws RetryLaterException, InterruptedException;
-    }
+    private static final Pattern LIVE_FIELD = Pattern.compile("(\\d{1,9}):" + Field.LIVE);
 
     private final CopyContext context;
     private final TargetStore store;
@@ -52,128 +35,114 @@ public final class SourceLossGuard {
     public SourceLossGuard(CopyContext context, TargetStore store, int shardNumber) {
         this.context = context;
         this.store = store;
-        this.metadata = new CopyMetadata(store);
+        this.metadata = new CopyMetadata(store, shardNumber);
         this.shardNumber = shardNumber;
     }
 
     /**
-     * Records that the copy is live (has caught up): from now on the target holds data worth protecting.
+     * Records that the copy is live, which uses up any consent to a loss.
      *
      * @param primaries the source's primaries, by shard number
      */
     public void arm(Deployment source, Map<Integer, SourceProcess> primaries)
             throws RetryLaterException, InterruptedException {
+        long nowMillis = context.wallClockMillis().getAsLong();
         for (Map.Entry<Integer, SourceProcess> shard : primaries.entrySet()) {
             CopyMetadata shardMetadata = new CopyMetadata(store, shard.getKey());
-            shardMetadata.write(
-                    Field.PARENT, Objects.requireNonNull(shard.getValue().parentReplicationId()));
+            shardMetadata.write(Field.PARENT, Objects.requireNonNull(shard.getValue().parentReplicationId()));
             shardMetadata.write(Field.LIVE, shard.getValue().runId());
         }
+        metadata.write(Field.LIVE_AT, Long.toString(nowMillis));
         metadata.write(Field.SOURCE, DeploymentIdentity.configuredAddress(source));
-        String lossEntry = metadata.read(Field.LOST);
-        if (lossEntry != null && isOwnShard(lossEntry)) {
-            metadata.remove(Field.LOST); // a server that has the data has taken over
+        String loss = metadata.read(Field.LOST);
+        if (loss != null && isOwnShard(Integer.parseInt(loss.substring(0, loss.indexOf(' '))))) {
+            metadata.remove(Field.LOST);
         }
-        context.markLive(shardNumber);
     }
 
-    /**
-     * Whether a LOST entry names a shard of this guard. If several processes (members) share the copy, ALL_SHARDS covers only this
-     * process's shards.
-     */
-    private boolean isOwnShard(String lossEntry) {
-        int shard = Integer.parseInt(lossEntry.substring(0, lossEntry.indexOf(' ')));
+    private boolean isOwnShard(int shard) {
         return shardNumber == ALL_SHARDS ? context.options().member.owns(shard) : shard == shardNumber;
     }
 
-    /** A shard's primary when the copy was last live; null if it never was, or only with an older release. */
-    public @Nullable SourceProcess primaryWhenLive(int shard) throws RetryLaterException, InterruptedException {
-        CopyMetadata shardMetadata = new CopyMetadata(store, shard);
-        String runId = shardMetadata.read(Field.LIVE);
-        return runId == null ? null : new SourceProcess(runId, shardMetadata.read(Field.PARENT));
+    /** The primaries of all shards when each was last live; empty if none ever was. */
+    public Set<SourceProcess> primariesWhenLive() throws RetryLaterException, InterruptedException {
+        Map<String, Reply> fields = readFields();
+        Set<SourceProcess> primaries = new HashSet<>();
+        fields.forEach((name, runId) -> {
+            Matcher live = LIVE_FIELD.matcher(name);
+            if (live.matches()) {
+                Reply parent = fields.getOrDefault(live.group(1) + ":" + Field.PARENT, Reply.Nil.NIL);
+                primaries.add(new SourceProcess(String.valueOf(runId.string()), parent.string()));
+            }
+        });
+        return primaries;
     }
 
-    /** Whether an earlier check has found a loss that the user has not accepted yet. */
+    /** Whether this guard's shard has ever been live. */
+    public boolean wasLive() throws RetryLaterException, InterruptedException {
+        return metadata.read(Field.LIVE_AT) != null || metadata.read(Field.LIVE) != null;
+    }
+
+    private Map<String, Reply> readFields() throws RetryLaterException, InterruptedException {
+        return store.connection().call("HGETALL", store.metadataKeys().checkpointKey(0)).fields();
+    }
+
+    /** When this guard's shard last became live; for all shards, the latest of their times. 0 if that is not known. */
+    private long liveAtMillis() throws RetryLaterException, InterruptedException {
+        String suffix = ":" + Field.LIVE_AT;
+        return readFields().entrySet().stream()
+                .filter(field -> shardNumber == ALL_SHARDS
+                        ? field.getKey().endsWith(suffix)
+                        : field.getKey().equals(shardNumber + suffix))
+                .mapToLong(field -> Long.parseLong(String.valueOf(field.getValue().string())))
+                .max()
+                .orElse(0);
+    }
+
+    /** Whether the user has accepted a loss since the shard last became live. */
+    public boolean isLossAccepted() throws RetryLaterException, InterruptedException {
+        return context.options().acceptsLossUpTo.isAfter(Instant.ofEpochMilli(liveAtMillis()));
+    }
+
+    /** Whether an earlier check has found a loss. Applications may have recreated the keys since, but their values are still lost. */
     public boolean hasRecordedLoss() throws RetryLaterException, InterruptedException {
         return metadata.read(Field.LOST) != null;
     }
 
-    /** The address at which an earlier check has found a loss in a shard of this guard; null if none has. */
-    public @Nullable String primaryOfRecordedLoss() throws RetryLaterException, InterruptedException {
-        String lossEntry = metadata.read(Field.LOST);
-        return lossEntry != null && isOwnShard(lossEntry) ? primaryIn(lossEntry) : null;
-    }
-
-    private static String primaryIn(String lossEntry) {
-        return lossEntry.substring(lossEntry.indexOf(' ') + 1);
-    }
-
-    /** Returns whether {@code --accept-loss} applies, which it does until the copy is live again. If so, clears the recorded loss. */
-    public boolean clearLossIfAccepted() throws RetryLaterException, InterruptedException {
-        boolean accepted = context.options().acceptsSourceDataLoss && !context.hasBeenLive(shardNumber);
-        if (accepted) {
-            metadata.remove(Field.LOST);
+    /** Records a loss, and returns the exception that ends the copy. */
+    public SourceLostDataException recordLoss(NodeAddress primary, String description)
+            throws RetryLaterException, InterruptedException {
+        if (!hasRecordedLoss()) {
+            metadata.write(Field.LOST, Math.max(1, shardNumber) + " " + primary);
         }
-        return accepted;
+        return new SourceLostDataException(description);
+    }
+
+    /** Forgets a loss that the user has accepted. */
+    public void clearLoss() throws RetryLaterException, InterruptedException {
+        metadata.remove(Field.LOST);
+    }
+
+    /** The option that accepts the losses so far, and no later one. */
+    public String acceptOption() throws RetryLaterException, InterruptedException {
+        return "--accept-loss " + Instant.ofEpochMilli(Math.max(context.wallClockMillis().getAsLong(), liveAtMillis() + 1));
     }
 
     /**
      * Checks a source that is not the deployment from which the target's data came.
      *
-     * @return true if the caller must still {@link #check} each shard: the source has the original's address, as after a cluster was
-     *     rebuilt, and the user has not accepted a loss
-     * @throws SourceLostDataException if a loss is recorded for the original source
+     * @return whether it has the original's address, as after a cluster was rebuilt. The copy then goes on, and checks each shard
+     * @throws SourceLostDataException if it has another address, and a loss is recorded for the original source
      */
     public boolean checkOtherSource(String configuredAddress) throws RetryLaterException, InterruptedException {
-        if (context.options().acceptsSourceDataLoss) {
-            return false;
+        if (configuredAddress.equals(metadata.read(Field.SOURCE))) {
+            return true;
         }
-        if (hasRecordedLoss()) {
-            throw new SourceLostDataException(
-                    "Cannot sync from a different source: the previous source lost its data, so the target may hold"
-                            + " the only remaining copy. Nothing was deleted. To overwrite the target with the new"
-                            + " source anyway, start with --accept-loss");
+        if (hasRecordedLoss() && !isLossAccepted()) {
+            throw new SourceLostDataException("Cannot sync from a different source: the previous source lost writes, so"
+                    + " the target may hold their only copy. Nothing was deleted. To overwrite the target with the new"
+                    + " source anyway, start with --existing replace " + acceptOption());
         }
-        return configuredAddress.equals(metadata.read(Field.SOURCE));
-    }
-
-    /**
-     * Call it before any of the suspect's data is written to the target.
-     *
-     * @param restartDescription what happened to the source, as a noun phrase for the message
-     * @throws SourceLostDataException if it lacks more than half of the target's keys, or did at an earlier check
-     */
-    public void check(int shard, String restartDescription, SuspectShard suspect)
-            throws RetryLaterException, InterruptedException {
-        String lossEntry = metadata.read(Field.LOST);
-        TargetSweep.KeyCount keys = suspect.countKeys();
-        // Once a loss is recorded, the counts no longer matter: applications may have recreated the keys, but the old
-        // values are still lost.
-        if (lossEntry == null) {
-            if (2 * keys.missingAtSource() <= keys.total()) {
-                if (keys.missingAtSource() > 0) {
-                    LOG.warn(
-                            "After {}, the source is missing {} of the {} keys that the target holds for this"
-                                    + " shard. Sync will delete the missing keys from the target too, and undo any other"
-                                    + " writes that the source has lost",
-                            restartDescription,
-                            keys.missingAtSource(),
-                            keys.total());
-                }
-                return;
-            }
-            lossEntry = shard + " " + suspect.primary();
-            metadata.write(Field.LOST, lossEntry);
-        }
-        throw new SourceLostDataException(String.format(
-                Locale.ROOT,
-                "The source %s has lost its data after %s. Syncing would delete %,d of the %,d keys that the"
-                        + " target holds for the shard, so nothing was changed. To keep those keys, switch the application"
-                        + " to the target, or restore the source first. To make the target match the source, restart sync"
-                        + " with --accept-loss",
-                primaryIn(lossEntry),
-                restartDescription,
-                keys.missingAtSource(),
-                keys.total()));
+        return false;
     }
 }

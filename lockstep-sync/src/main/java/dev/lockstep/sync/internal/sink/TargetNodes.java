@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.sink;
 
+import static org.awaitility.Awaitility.await;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
@@ -285,7 +286,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return fence.member();
     }
 
-    KeySelection selection() {
+    public KeySelection selection() {
         return selection;
     }
 

@@ -4,7 +4,6 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.AtomicRename;
 import dev.lockstep.topology.internal.FileText;
 import dev.lockstep.topology.internal.OwnerOnly;
@@ -25,8 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Implements {@code --pin-target}: keeps the {@link TargetIdentity} in a file, so that a restarted copy refuses another deployment at its
- * target's address. Does nothing without that option. Thread-safe.
+ * Keeps the {@link TargetIdentity} in a file, so that a restarted copy refuses another deployment at its target's address. Does nothing
+ * with {@code --no-pin-target}. Thread-safe.
  */
 public final class TargetPin {
 
@@ -65,7 +64,7 @@ public final class TargetPin {
             return null;
         } catch (IOException e) {
             throw new OperatorNeededException(
-                    "Cannot read the --pin-target file " + file + ": " + FileText.describeWithPath(e)
+                    "Cannot read the target's pin " + file + ": " + FileText.describeWithPath(e)
                             + ". Make sure that the target"
                             + " address points to the right server, then delete the file",
                     e);
@@ -75,35 +74,24 @@ public final class TargetPin {
     /** Why the copy must not write to the deployment whose slot 0 this node owns; null if it may. Changes nothing. */
     public synchronized @Nullable String rejectionReason(ServerConnection node)
             throws RetryLaterException, InterruptedException {
-        List<NodeAddress> strays =
-                target.deployment().seeds().stream().filter(target::isStray).toList();
-        if (options.pinsTarget
-                && pinned == null
-                && 2 * strays.size() >= target.deployment().seeds().size()
-                && TargetIdentity.holdsKeys(target, node)
-                && node.call("HGETALL", options.selection.metadataKeys().recordsKey())
-                        .elements()
-                        .isEmpty()) {
-            return "The target URI lists servers of different deployments: " + node
-                    + " holds keys, and is not in the same deployment as "
-                    + String.join(
-                            ", ", strays.stream().map(NodeAddress::toString).toList())
-                    + ". --pin-target requires a single deployment. Remove the wrong addresses from the"
-                    + " target URI";
-        }
         // The keys are read first: a process that refills the target stores its IDs before any key.
         if (pinned == null
                 || !TargetIdentity.holdsKeys(target, node)
                 || pinned.matches(withStoredIds(TargetIdentity.ofServers(node, target.isSharded()), node))) {
             return null;
         }
-        return node + " is not the target that --pin-target recorded, and already holds keys. Check which server the"
+        return node + " is not the target that this sync copied to before, and already holds keys. Check which server the"
                 + " target address points to. " + overwriteAdvice();
     }
 
     String overwriteAdvice() {
         return "To overwrite that server's data, " + (options.pinsTarget ? "delete " + file + " and " : "")
-                + "restart sync";
+                + "restart sync with --existing replace";
+    }
+
+    /** Whether an earlier run has recorded a target. */
+    public synchronized boolean exists() {
+        return pinned != null;
     }
 
     synchronized OptionalLong dataId() {
@@ -128,9 +116,7 @@ public final class TargetPin {
     /** Writes the file from now on. Called once the copy has accepted its target, so that a refused start pins nothing. */
     public synchronized void activate() {
         active = options.pinsTarget;
-        if (active && pinned == null) {
-            LOG.info("First use of --pin-target with these addresses; recording the target's identity in {}", file);
-        }
+        
         save();
     }
 
@@ -143,7 +129,7 @@ public final class TargetPin {
             pinned = latest;
             saveFailed = false;
         } catch (IOException e) {
-            String message = "Cannot write the --pin-target file " + file + ": " + FileText.describeWithPath(e)
+            String message = "Cannot write the target's pin " + file + ": " + FileText.describeWithPath(e)
                     + ". Check the directory's permissions and free space, or choose another --spool";
             if (pinned == null) {
                 throw new OperatorNeededException(message, e);

@@ -74,6 +74,11 @@ public final class TargetStore {
                                 : CopyRecord.FORMAT_WITH_MEMBERS));
     }
 
+    /** Records that the target's selected keys are this copy's, so that a restart needs no consent to replace them. */
+    public void markStarted() throws RetryLaterException, InterruptedException {
+        connection.call("HSET", metadataKeys().recordsKey(), CopyRecord.STARTED_FIELD, "1");
+    }
+
     /** Deletes the records, which makes the copy's other keys meaningless. */
     public void deleteCopyRecords() throws RetryLaterException, InterruptedException {
         connection.call("DEL", metadataKeys().recordsKey(), metadataKeys().checkpointKey(0));

@@ -7,7 +7,6 @@ import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyHashSet;
-import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
@@ -31,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Bulk operations on the copied keys in some slots of the target. Confined to one thread.
  *
- * <p>It deletes or counts keys, such as those that the source no longer has. It also removes the grace: extra time that a lagging copy adds
+ * <p>It deletes keys, such as those that the source no longer has. It also removes the grace: extra time that a lagging copy adds
  * to expiry times, so that no key expires before its renewal arrives. The keys in which the copy stores its own state are skipped. A
  * database of -1 means all databases.
  */
@@ -119,23 +118,7 @@ public final class TargetSweep {
         page.clear();
     }
 
-    /** How many keys the target has, and how many of them {@link #deleteAllExcept} would remove. */
-    public record KeyCount(long total, long missingAtSource) {}
 
-    /** Counts keys without changing any. Skips the temporary keys that a restore into the source creates. */
-    public KeyCount count(KeyHashSet sourceKeys) throws RetryLaterException, InterruptedException {
-        long[] total = {0};
-        long[] missingAtSource = {0};
-        newScan(-1, (primary, database, keys) -> {
-                    keys.removeIf(key -> Staging.kindOf(key) != null);
-                    total[0] += keys.size();
-                    missingAtSource[0] += keys.stream()
-                            .filter(key -> sourceKeys.isKnownAbsent(database, ByteBuffer.wrap(key)))
-                            .count();
-                })
-                .run();
-        return new KeyCount(total[0], missingAtSource[0]);
-    }
 
     /** Whether the target has no copied key in these slots. Returns false if a short scan does not settle that. */
     public boolean isKnownEmpty() throws RetryLaterException, InterruptedException {

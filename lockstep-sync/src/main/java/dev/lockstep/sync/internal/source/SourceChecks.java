@@ -9,7 +9,7 @@ import java.util.Locale;
 import java.util.Optional;
 
 /**
- * Checks a source primary before a PSYNC copy: memory for the replication backlog, signs of data loss, and whether it can save a snapshot.
+ * Checks a source primary before a PSYNC copy: memory for the replication backlog, and whether it can save a snapshot.
  * Pure functions.
  */
 public final class SourceChecks {
@@ -81,35 +81,6 @@ ignored || hasBacklog || (evictsAnyway && (makesRoom || backlogBytes <= limitByt
         return keys == 0 || (expiring < keys && server.number("evicted_keys") == 0) ? 0 : data / keys * expiring;
     }
 
-    /**
-     * Reports a primary whose replication IDs match none that an earlier run stored in the target. It may have restarted without its data.
-     * That is only a warning, since missing keys can be counted only once a snapshot has been received.
-     *
-     * @param recordedIds the replication IDs stored in the target
-     * @param hasRecordedLoss whether an earlier run has confirmed a loss and stopped; the check then fails
-     */
-    public static Optional<Finding> checkDataLoss(
-            List<ServerFacts> servers, List<String> recordedIds, boolean hasRecordedLoss) {
-        if (recordedIds.isEmpty() && !hasRecordedLoss) {
-            return Optional.empty();
-        }
-
-        String advice = "To overwrite the target with the source anyway, add --accept-loss";
-        return servers.stream()
-                .filter(server -> recordedIds.stream()
-                        .noneMatch(replicationId -> replicationId.equals(server.text("master_replid"))
-                                || replicationId.equals(server.text("master_replid2"))))
-                .findFirst()
-                .map(server -> hasRecordedLoss
-                        ? new Finding(Weight.FAILS, "An earlier sync found that the source has lost its data", advice)
-                        : new Finding(
-                                Weight.WARNING,
-                                "Source node " + server.address()
-                                        + " has a new replication ID, so sync will make a full copy. If the source has"
-                                        + " lost most of its keys, sync will stop instead of deleting them from the"
-                                        + " target",
-                                advice));
-    }
 
     /**
      * Reports a server whose last save failed, unless it replicates diskless. That is only a warning if it has replicas, since the copy

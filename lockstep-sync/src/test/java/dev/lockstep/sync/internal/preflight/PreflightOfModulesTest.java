@@ -1,10 +1,9 @@
 package dev.lockstep.sync.internal.preflight;
 
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Preflight;
-import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.server.Peer;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
@@ -50,7 +49,7 @@ class PreflightOfModulesTest {
     private static List<String> warnings(ServerFacts source, ServerFacts target) {
         DeploymentFacts seen =
                 new DeploymentFacts(List.of(source), List.of(target), false, DeploymentFacts.StoredCopy.NONE, null, -1);
-        return PreflightChecks.all(seen, KeySelection.ALL, Existing.REPLACE, false).stream()
+        return PreflightChecks.all(seen, new CopyOptions(), false).stream()
                 .filter(finding -> finding.weight() == Preflight.Weight.WARNING)
                 .map(Preflight.Finding::toString)
                 .filter(text -> text.contains("search indexes") || text.contains("modules"))

@@ -102,26 +102,7 @@ class SuspectKeysTest {
                 .hasMessageContaining("-Xmx");
     }
 
-    @Test
-    void precautionsTakeAtMostHalfOfTheCapacity() {
-        SuspectKeys few = new SuspectKeys(KeySelection.ALL, () -> 2 * MemoryBudget.LISTED_KEY_BYTES);
 
-        assertThat(few.addPrecautionary(0, RespCommand.of("SUNIONSTORE", "a", "x")))
-                .isTrue();
-        assertThat(few.addPrecautionary(0, RespCommand.of("SUNIONSTORE", "b", "x")))
-                .isFalse();
-        assertThat(few.oldest(10)).containsExactly(key(0, "a"));
-    }
-
-    @Test
-    void aPrecautionBecomesARequiredRepairIfItsKeyIsComputedFromOneThatDiffers() {
-        doubts.addPrecautionary(0, RespCommand.of("LMOVE", "a", "b", "LEFT", "LEFT"));
-        doubts.add(key(0, "differs"));
-        follow("RENAME differs b");
-
-        assertThat(doubts.exemptIfPrecautionary(key(0, "a"))).isTrue();
-        assertThat(doubts.exemptIfPrecautionary(key(0, "b"))).isFalse();
-    }
 
     @Test
     void tooManyAreNotCopiedOneByOne() {

@@ -1,0 +1,158 @@
+package dev.lockstep.sync.internal.copier;
+
+import dev.lockstep.sync.internal.sink.TargetStore;
+import dev.lockstep.sync.Existing;
+import java.util.BitSet;
+import dev.lockstep.topology.internal.ServerVersion;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import org.slf4j.Logger;
+import java.util.Locale;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import java.util.List;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import dev.lockstep.sync.internal.copier.SourceHistory.Relation;
+
+/**
+ * Finds out whether a source shard has come back without writes that the target has, before a full copy would remove them there. Confined
+ * to one thread.
+ *
+ * <p>The replication history decides where it can. Otherwise the data is compared, and the source has lost writes if more keys differ than
+ * it has changed since it started. A failover may cost the last writes, so after one the copy stops only if most keys are gone.
+ */
+public final class LossDetector {
+
+    private static final Logger LOG = LoggerFactory.getLogger(LossDetector.class);
+
+    private final CopyContext context;
+    private final TargetNodes target;
+    private final TargetStore store;
+    private final SourceLossGuard guard;
+
+    public LossDetector(CopyContext context, TargetNodes target, SourceLossGuard guard) {
+        this.context = context;
+        this.target = target;
+        this.store = new TargetStore(target);
+        this.guard = guard;
+    }
+
+    /**
+     * @param slots the slots that the copy takes from this primary
+     * @throws SourceLostDataException if the source has lost writes, which is also recorded in the target
+     */
+    public void check(ServerConnection primary, BitSet slots) throws RetryLaterException, InterruptedException {
+        if (guard.isLossAccepted()) {
+            guard.clearLoss();
+            return;
+        }
+        String loss = findLoss(primary, slots);
+        if (loss != null) {
+            throw guard.recordLoss(primary.node(), loss);
+        }
+    }
+
+    /** Describes the loss and the ways out; null if there is none, or the user accepts it. It only reads. */
+    public @Nullable String findLoss(ServerConnection primary, BitSet slots) throws RetryLaterException, InterruptedException {
+        String evidence = guard.isLossAccepted() ? null : findEvidence(primary, slots);
+        return evidence == null
+                ? null
+                : "The source " + primary + " has lost writes that the target has: " + evidence
+                        + ". Sync has stopped, and the target is unchanged. To keep those writes, promote the target with"
+                        + " lockstep cut-over --source-lost, or back it up. To discard them, restart sync with "
+                        + guard.acceptOption();
+    }
+
+    private @Nullable String findEvidence(ServerConnection primary, BitSet slots) throws RetryLaterException, InterruptedException {
+        List<ShardRecord> records = store.readCopyRecord().shards().stream()
+                .filter(record -> record.isKeywise() || slots.intersects(SlotRange.toSet(record.slots())))
+                .toList();
+        boolean wasLive = guard.wasLive()
+                || records.stream().anyMatch(record -> record.phase() == ShardRecord.Phase.LIVE || record.phase() == ShardRecord.Phase.BEHIND);
+        if (records.isEmpty() && !wasLive && !guard.hasRecordedLoss()) {
+            return null;
+        }
+        InfoText info = primary.call("INFO").info();
+        SourceHistory history = SourceHistory.of(info);
+        Relation relation = relate(history, records);
+        if (relation == Relation.CONTINUOUS) {
+            return null;
+        }
+        if (relation == Relation.ROLLED_BACK) {
+            return "it has restarted from an older snapshot";
+        }
+        if (guard.hasRecordedLoss()) {
+            return "an earlier run found that, and no server with those writes has taken over";
+        }
+        // Until the first full copy is done, the target may hold the keys that the user wants replaced.
+        boolean isRecognised = !history.process().runId().isEmpty();
+        if (!wasLive && (context.options().existing != Existing.FAIL || !isRecognised)) {
+            return null;
+        }
+        LOG.info("Source node {} has a new history; checking that it has the target's data", primary);
+        try {
+            return compare(primary, ServerVersion.of(info), slots, wasLive && isRecognised && relation == Relation.UNKNOWN);
+        } catch (ErrorReplyException e) {
+            return "it has a new history, and its keys cannot be compared (" + e.error() + ")";
+        }
+    }
+
+    private Relation relate(SourceHistory history, List<ShardRecord> records) throws RetryLaterException, InterruptedException {
+        // A running server gets a new replication ID after repl-backlog-ttl without a replica. Without a record, slots
+        // may have come from a shard that is gone. With the backlog, a server also forgets that it was a replica.
+        if (!records.isEmpty() && !guard.hasRecordedLoss() && guard.primariesWhenLive().stream().anyMatch(history.process()::isContinuationOf)) {
+            return Relation.CONTINUOUS;
+        }
+        for (ShardRecord record : records) {
+            if (history.knows(record)) {
+                return history.relationTo(
+                        record,
+                        record.isKeywise()
+                                ? -1
+                                : store.readCheckpoints(record).values().stream().max(Long::compare).orElse(-1L));
+            }
+        }
+        return Relation.UNKNOWN;
+    }
+
+    /** @param isStrict whether the source's own changes must explain every difference */
+    private @Nullable String compare(ServerConnection primary, ServerVersion version, BitSet slots, boolean isStrict)
+            throws RetryLaterException, InterruptedException {
+        KeyComparison keys = new KeyComparison(primary, ExpiryQuery.of(version), context);
+        ChangeCounts counts = isStrict ? ChangeCounts.read(primary) : ChangeCounts.UNLIMITED;
+        // Reading the values is pointless once the source's changes could explain all of them.
+        boolean comparesValues = counts.changes() < target.keyCount();
+        TargetKeyScan scan = TargetKeyScan.of(
+                target,
+                slots,
+                context.selection(),
+                (node, database, names) -> keys.add(node.connection(), database, names, comparesValues));
+        for (boolean hasMore = true; hasMore; ) {
+            hasMore = scan.scanNextPage();
+            if (!explains(counts, keys)) {
+                counts = ChangeCounts.read(primary); // applications write meanwhile
+                if (!explains(counts, keys)) {
+                    return describe(keys) + ", which is more than it has changed since it started";
+                }
+            }
+        }
+        return 2 * keys.missing() > keys.total() ? describe(keys) : null;
+    }
+
+    private static boolean explains(ChangeCounts counts, KeyComparison keys) {
+        return keys.missing() <= counts.removals() && keys.missing() + keys.changed() <= counts.changes();
+    }
+
+    private static String describe(KeyComparison keys) {
+        return String.format(Locale.ROOT, "of %,d keys checked, it lacks %,d", keys.total(), keys.missing())
+                + (keys.changed() == 0 ? "" : String.format(Locale.ROOT, " and has another value for %,d", keys.changed()));
+    }
+}

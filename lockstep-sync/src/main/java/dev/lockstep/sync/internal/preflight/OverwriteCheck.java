@@ -1,0 +1,129 @@
+package dev.lockstep.sync.internal.preflight;
+
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.CopyOptions;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
+import dev.lockstep.sync.internal.sink.Canaries;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.sink.CutOverMark;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import java.util.List;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.sink.ExistingKeys;
+import java.util.Map;
+import java.util.Arrays;
+import dev.lockstep.sync.internal.sink.FunctionLibraries;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import java.util.Comparator;
+/** Keeps a new copy from deleting or overwriting data in its target without the user's consent. It only reads. Confined to one thread. */
+public final class OverwriteCheck {
+
+    private final ServerAccess source;
+    private final TargetNodes target;
+    private final CopyContext context;
+    private final CopyOptions options;
+
+    public OverwriteCheck(ServerAccess source, TargetNodes target, CopyContext context) {
+        this.source = source;
+        this.target = target;
+        this.context = context;
+        this.options = context.options();
+    }
+
+    /**
+     * Returns whether the target's keys are the copy's to replace, although {@code --existing} does not say so.
+     *
+     * @param isOtherSource whether the target has the record of a copy from another source
+     * @throws SyncException if the copy must not begin
+     */
+    public boolean requireConsent(boolean isOtherSource) throws RetryLaterException, InterruptedException {
+        if (options.existing != Existing.FAIL) {
+            requireInverseSelection();
+            return false;
+        }
+        if (overwritesCutOver() || (!isOtherSource && isOwnCopyWithoutRecords())) {
+            return true;
+        }
+        new ExistingKeys(target, context)
+                .requireNone(isOtherSource ? ExistingKeys.Operation.COPY_OVER_OTHER_SOURCE : ExistingKeys.Operation.FIRST_COPY);
+        if (!options.selection.sharesTarget()) {
+            requireNoOtherLibraries();
+        }
+        return false;
+    }
+
+    /** Whether {@code --overwrite-cut-over} names a cut-over that has handed over all the selected keys. */
+    private boolean overwritesCutOver() throws RetryLaterException, InterruptedException {
+        return CutOverMark.read(target.recordsConnection()).stream()
+                .anyMatch(mark -> !mark.time().isAfter(options.overwritesCutOverUpTo)
+                        && (mark.selection().isAll() || options.selection.onlyExcludesMoreThan(mark.selection())));
+    }
+
+    /** The records are lost if one server of a cluster restarts empty. The end of a copy would have removed its canaries too. */
+    private boolean isOwnCopyWithoutRecords() throws RetryLaterException, InterruptedException {
+        return context.lease().pin().exists() && Canaries.existAny(target);
+    }
+
+    private void requireNoOtherLibraries() throws RetryLaterException, InterruptedException {
+        Map<String, byte[]> atTarget = FunctionLibraries.read(target.recordsConnection());
+        if (atTarget.isEmpty()) {
+            return;
+        }
+        try (ServerConnection probe = source.probe(source.primaries().get(0))) {
+            Map<String, byte[]> atSource = FunctionLibraries.read(probe);
+            for (Map.Entry<String, byte[]> library : atTarget.entrySet()) {
+                if (!Arrays.equals(library.getValue(), atSource.get(library.getKey()))) {
+                    throw new SyncException("The target has the function library '" + library.getKey()
+                            + "', which sync would delete or replace. Nothing was changed. To make the target's"
+                            + " libraries equal to the source's, use --existing replace");
+                }
+            }
+        }
+    }
+
+    /**
+     * A source that was cut over from a copy of some keys lacks all the others. Consent to the way back is no consent to lose those, so
+     * each key that the copy would replace must have been copied, and must get its former name again.
+     */
+    private void requireInverseSelection() throws RetryLaterException, InterruptedException {
+        List<CutOverMark> marks;
+        try (ServerConnection probe = source.probe(source.primaries().get(0))) {
+            marks = CutOverMark.read(probe);
+        } catch (ErrorReplyException e) {
+            return; // the check for replication loops has reported the missing permission
+        }
+        CutOverMark latest =
+                marks.stream().max(Comparator.comparing(CutOverMark::time)).orElse(null);
+        if (latest == null || latest.selection().isAll() || !latest.time().isAfter(options.overwritesCutOverUpTo)) {
+            return;
+        }
+        boolean flushes = options.existing == Existing.WIPE && !context.metadataKeys().isNamed();
+        TargetKeyScan.of(target, SlotSets.all(), flushes ? KeySelection.ALL : options.selection, (primary, database, keys) -> {
+                    for (byte[] name : keys) {
+                        DatabaseKey key = DatabaseKey.of(database, name);
+                        if (marks.stream().noneMatch(mark -> comesBack(key, mark.selection()))) {
+                            throw new SyncException("The source was copied from " + latest.source()
+                                    + " with the selection '" + latest.selection() + "', so syncing would delete"
+                                    + " target keys that the source never had under that name, such as the " + key
+                                    + ". Nothing was changed. To copy back, use --existing replace, select only the"
+                                    + " copied keys, and reverse any mapping. To delete those keys anyway, add"
+                                    + " --overwrite-cut-over " + latest.time());
+                        }
+                    }
+                })
+                .run();
+    }
+
+    private boolean comesBack(DatabaseKey key, KeySelection outbound) {
+        return outbound.selectsSourceKey(key)
+                && outbound.mapping().findConflict(key.bytes()) == null
+                && options.selection.selectsUserKey(key)
+                && options.selection.toSourceKeys(key).contains(outbound.toTargetKey(key));
+    }
+}
