@@ -1,12 +1,11 @@
 package dev.lockstep.client;
 
 import dev.lockstep.topology.Position;
+import dev.lockstep.topology.internal.KeyNames;
 import dev.lockstep.topology.internal.Plural;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,11 +23,6 @@ import org.jspecify.annotations.Nullable;
  *     migrated to the shard. Those writes have left the journal, so they are not listed
  */
 public record LostWrites(String shard, String history, List<Write> writes, long forgotten, boolean confirmedToo) {
-
-    /** The leading words of a key, such as {@code spring:session:sessions:}. What follows may be a secret. */
-    private static final Pattern NAMESPACE = Pattern.compile("^[A-Za-z]?[a-z_.-]{0,11}:(?:[a-z_.-]{0,8}:){0,3}");
-
-    private static final int SHOWN_CHARACTERS = 4;
 
     /**
      * One lost write. A command with several keys is listed once for each key.
@@ -60,15 +54,6 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
     /** Same as {@link #history()}. */
     public String replicationId() {
         return history;
-    }
-
-    private static String shorten(String key) {
-        Matcher namespace = NAMESPACE.matcher(key);
-        int start = namespace.find() ? namespace.end() : 0;
-        int rest = key.codePointCount(start, key.length());
-        return rest <= SHOWN_CHARACTERS
-                ? key
-                : key.substring(0, key.offsetByCodePoints(start, Math.min(SHOWN_CHARACTERS, rest / 2))) + "…";
     }
 
     /** A summary for logs: the number of writes, and the first keys. These are shortened, since a key may hold a session's ID. */
@@ -115,7 +100,7 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
                 .filter(key -> !key.isEmpty())
                 .distinct()
                 .limit(6)
-                .map(key -> shorten(key).replaceAll("\\p{Cc}", "?"))
+                .map(key -> KeyNames.shorten(key).replaceAll("\\p{Cc}", "?"))
                 .toList();
         String examples = keys.size() > 5 ? String.join(", ", keys.subList(0, 5)) + ", …" : String.join(", ", keys);
         return keys.isEmpty() ? "" : (keys.size() == 1 ? " (key: " : " (keys: ") + examples + ")";

@@ -8,6 +8,7 @@ import dev.lockstep.sync.verify.VerifyListener;
 import dev.lockstep.sync.verify.VerifyProgress;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.internal.KeyNames;
 import dev.lockstep.topology.internal.Plural;
 import dev.lockstep.watch.CopyState.Comparison;
 import io.micrometer.core.instrument.Gauge;
@@ -116,7 +117,7 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
 
     private void report(VerifyResult result) {
         String example = result.differences().stream()
-                .map(difference -> difference.key())
+                .map(difference -> KeyNames.shortenUnlessPlain(difference.key()))
                 .findFirst()
                 .or(() -> result.functions().stream().findFirst())
                 .orElse(null);

@@ -66,11 +66,12 @@ class SyncServiceIT {
                         .contains("lockstep_sync_lag_seconds ", "lockstep_verify_age_seconds ")
                         .contains("lockstep_verify_different 0.0");
 
-                target.primary().command("SET", "stray", "1");
+                target.primary().command("SET", "session:7f3a9c1e5b2d", "1");
                 await().atMost(BOUND).untilAsserted(() -> {
                     String copy = get(server, "api/v1/copy");
                     assertThat(copy)
-                            .contains("\"phase\":\"live\"", "\"verdict\":\"different\"", "\"example\":\"stray\"")
+                            .contains("\"phase\":\"live\"", "\"verdict\":\"different\"", "\"example\":\"session:7f3a")
+                            .doesNotContain("9c1e5b2d")
                             .doesNotContain("s3cret");
                 });
                 String metrics = get(server, "metrics");

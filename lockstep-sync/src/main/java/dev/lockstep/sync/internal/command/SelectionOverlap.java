@@ -94,6 +94,6 @@ public final class SelectionOverlap {
     }
 
     private static String example(byte[] prefix, int database) {
-        return "'" + KeyText.abbreviate(prefix) + "1' (database " + database + ")";
+        return "'" + KeyText.excerpt(prefix) + "1' (database " + database + ")";
     }
 }

@@ -130,7 +130,7 @@ public final class UnitMapping {
                 }
                 if (!map.mapsUniformly(Arrays.copyOf(pattern, star))) {
                     throw new OperatorNeededException("Cannot replay SORT on the key '"
-                            + KeyText.abbreviate(args.bytes(1)) + "': its pattern '" + KeyText.abbreviate(pattern)
+                            + KeyText.abbreviate(args.bytes(1)) + "': its pattern '" + KeyText.excerpt(pattern)
                             + "' cannot be translated, because --map-prefix may rename only some of the matching"
                             + " keys. Use --exclude to skip the key in which SORT stores its result");
                 }

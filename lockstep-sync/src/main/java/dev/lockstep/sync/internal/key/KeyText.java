@@ -1,14 +1,18 @@
 package dev.lockstep.sync.internal.key;
 
+import dev.lockstep.topology.internal.KeyNames;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
 import java.util.Arrays;
+import java.util.HexFormat;
 
 /** Prints a key as text, with {@code \xHH} for each byte that is not printable. */
 public final class KeyText {
 
-    /** How many bytes of a key a message shows. */
+    /** How many bytes an excerpt has at most. */
     private static final int MAX_SHOWN_BYTES = 100;
 
     private KeyText() {}
@@ -27,13 +31,38 @@ public final class KeyText {
         return escaped(text, Character.MAX_CODE_POINT);
     }
 
-    /** For use between single quotes in a message: the beginning of a key, and its length if it was cut. */
+    /**
+     * A key for use between single quotes in a message. If it is shortened, the beginning of its SHA-1 follows, by which the user can find
+     * it among the keys with that prefix.
+     */
     public static String abbreviate(byte[] key) {
-        return abbreviate(key, 0, key.length);
+        String name = new String(key, 0, Math.min(key.length, MAX_SHOWN_BYTES), StandardCharsets.UTF_8);
+        String shown = KeyNames.shortenUnlessPlain(name);
+        return shown.equals(name)
+                ? quotable(key, 0, key.length)
+                : excerpt(shown.getBytes(StandardCharsets.UTF_8)) + " (SHA-1 " + fingerprint(key) + ")";
     }
 
     /** The same for a key within an array. */
     public static String abbreviate(byte[] data, int from, int length) {
+        return abbreviate(Arrays.copyOfRange(data, from, from + length));
+    }
+
+    private static String fingerprint(byte[] key) {
+        try {
+            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(key), 0, 4);
+        } catch (NoSuchAlgorithmException e) {
+            throw new AssertionError("Every JVM has SHA-1", e);
+        }
+    }
+
+    /** Text that is no key, for use between single quotes in a message: its beginning, and its length if it was cut. */
+    public static String excerpt(byte[] text) {
+        return excerpt(text, 0, text.length);
+    }
+
+    /** The same for text within an array. */
+    public static String excerpt(byte[] data, int from, int length) {
         if (length <= MAX_SHOWN_BYTES) {
             return quotable(data, from, from + length);
         }

@@ -39,7 +39,7 @@ public record RdbFormat(int version) {
                             + " whole-file snapshot compression on the source.");
         }
         if (!magic.matches("REDIS[0-9]{4}|VALKEY[0-9]{3}")) {
-            String detail = " begins with '" + KeyText.abbreviate(data, from, MAGIC_BYTES)
+            String detail = " begins with '" + KeyText.excerpt(data, from, MAGIC_BYTES)
                     + "'; expected REDIS or VALKEY and a version.";
             throw new OperatorNeededException(
                     "The snapshot" + detail + " The received data is not an RDB snapshot: check the source's address.",

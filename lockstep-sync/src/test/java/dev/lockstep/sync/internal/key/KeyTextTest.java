@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.key;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class KeyTextTest {
@@ -16,11 +17,22 @@ class KeyTextTest {
         assertThat(KeyText.of(new byte[0])).isEmpty();
     }
 
+    private static String inMessage(String key) {
+        return KeyText.abbreviate(key.getBytes(StandardCharsets.UTF_8));
+    }
+
     @Test
-    void aMessageHasNoMoreThanTheBeginningOfAKey() {
-        byte[] key = "é".repeat(80).getBytes(StandardCharsets.UTF_8);
-        assertThat(KeyText.abbreviate(key, 0, 100)).isEqualTo("é".repeat(50));
-        assertThat(KeyText.abbreviate(key, 2, 102)).isEqualTo("é".repeat(50) + "… (102 bytes)");
-        assertThat(KeyText.abbreviate(new byte[200], 0, 200)).hasSize(400 + "… (200 bytes)".length());
+    void aMessageHidesWhatMayBeASecretButIdentifiesTheKey() {
+        assertThat(inMessage("spring:session:sessions:7f3a9c1e-5b2d-4e8f-a6c0-1d9b3e7f5a24"))
+                .isEqualTo("spring:session:sessions:7f3a… (SHA-1 63794ff8)");
+        assertThat(List.of("otp:483920", "user:ann@example.com", "qwhzkvmrtplxnbcd", "é".repeat(80)))
+                .allSatisfy(key -> assertThat(inMessage(key)).contains("…").doesNotContain(key));
+        assertThat(KeyText.abbreviate(new byte[200])).startsWith("\\x00".repeat(4) + "…");
+    }
+
+    @Test
+    void aMessageShowsANameOfPlainWords() {
+        assertThat(List.of("", "leaderboard", "orders:open:2027", "{shop}:job-queue"))
+                .allSatisfy(key -> assertThat(inMessage(key)).isEqualTo(key));
     }
 }
