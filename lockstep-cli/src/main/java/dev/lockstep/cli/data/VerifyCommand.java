@@ -53,7 +53,7 @@ import picocli.CommandLine.Parameters;
             "",
             "Exit codes (see also ${ROOT-COMMAND-NAME} --help):",
             "  0    source and target are equal, or DIR is intact",
-            "  1    a key kept changing or could not be compared, or --fail-on-empty failed",
+            "  1    a key kept changing or could not be compared, or no key was selected",
             "  3    the data differs, or DIR is corrupt, has a gap or has no restore point",
             "",
             "Examples:",
@@ -133,9 +133,11 @@ public final class VerifyCommand implements Callable<Integer> {
 
     @Option(
             names = "--fail-on-empty",
-            description = "Exit with 1 if there are no keys to compare, for example because of a wrong pattern.",
+            negatable = true,
+            description =
+                    "Exit with 1 if there are no keys to compare. Default: only if the source has keys, but none is selected.",
             order = 9)
-    private boolean failOnEmpty;
+    private @Nullable Boolean failOnEmpty;
 
     @Option(
             names = "--lose",
@@ -239,6 +241,7 @@ public final class VerifyCommand implements Callable<Integer> {
         Verify verify = keys.applyTo(Verify.between(deployments.from(), deployments.to()))
                 .lose(droppedFeatures)
                 .member(member);
+        verify = Boolean.FALSE.equals(failOnEmpty) ? verify.allowEmptySelection() : verify;
         verify = rate == null ? verify : verify.rate(rate);
         verify = maxListedKeys == null ? verify : verify.named(maxListedKeys);
         return settleTimeout == null ? verify : verify.patience(settleTimeout);
@@ -255,7 +258,7 @@ public final class VerifyCommand implements Callable<Integer> {
         VerifyFacts facts = VerifyFacts.of(deployments, keys, member, result);
         output.result(facts, facts::print);
         return switch (result.verdict()) {
-            case EQUAL -> failOnEmpty && result.keys() == 0 ? ExitCode.FAILURE : ExitCode.OK;
+            case EQUAL -> Boolean.TRUE.equals(failOnEmpty) && result.keys() == 0 ? ExitCode.FAILURE : ExitCode.OK;
             case DIFFERENT -> ExitCode.FINDINGS;
             case UNSETTLED -> ExitCode.FAILURE;
         };

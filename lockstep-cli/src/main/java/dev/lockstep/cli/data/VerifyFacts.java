@@ -86,11 +86,6 @@ record VerifyFacts(
             output.line("Only the subset of keys selected by --member was compared. Source and target are equal if"
                     + " verify reports EQUAL for every subset.");
         }
-        if (noKeyChosen) {
-            output.line("No key in the source or target"
-                    + (member == null ? "" : " (within the subset assigned to this --member)")
-                    + " matches the patterns. Check --include and --exclude.");
-        }
         print(output, "DIFFERENCE", differences, differing);
         print(output, "WHY INCONCLUSIVE", unsettledKeys, unsettled);
         if (!functions.isEmpty()) {

@@ -97,17 +97,44 @@ class VerifyIT {
         assertThat(some.code()).isEqualTo(3);
         assertThat(some.out()).contains("2 keys compared, 1 different");
         assertThat(verify("--match", "a").code()).isZero();
-        assertThat(verify("--databases", "1").code()).isZero();
+        assertThat(verify("--databases", "1").code()).isEqualTo(1);
     }
 
     @Test
-    void patternsThatMatchNothingAreTold() {
+    void aSelectionThatMatchesNothingIsNoSuccess() {
         Run run = verify("--match", "typo:*");
-        assertThat(run.code()).isZero();
-        assertThat(run.out()).contains("EQUAL: 0 keys compared", "No key in the source or target matches the patterns");
-        assertThat(verify("--match", "typo:*", "--fail-on-empty").code()).isEqualTo(1);
+        assertThat(run.code()).isEqualTo(1);
+        assertThat(run.out()).contains("UNSETTLED: 0 keys compared", "none of them is selected");
         assertThat(verify("--match", "typo:*", "--json").out()).contains("\"noKeyChosen\":true");
-        assertThat(verify("--match", "a", "--fail-on-empty").code()).isZero();
+        assertThat(verify("--databases", "7").code()).isEqualTo(1);
+        assertThat(verify("--match", "typo:*", "--member", "0/2").code()).isEqualTo(1);
+        assertThat(verify("--match", "typo:*", "--no-fail-on-empty").code()).isZero();
+    }
+
+    @Test
+    void emptyServersAndAnEmptyShareAreEqual() {
+        assertThat(verify("--match", "a", "--member", "0/2").out()).contains("EQUAL for --member 0/2: 0 keys");
+        source.primary().command("FLUSHALL");
+        target.primary().command("FLUSHALL");
+        assertThat(verify("--match", "a").code()).isZero();
+        assertThat(verify("--fail-on-empty").code()).isEqualTo(1);
+    }
+
+    @Test
+    void aSelectionIgnoresLibrariesThatOnlyTheTargetHas() {
+        String library = "#!lua name=other\nredis.register_function('other', function() return 1 end)";
+        try {
+            target.primary().command("FUNCTION", "LOAD", library);
+            assertThat(verify("--match", "a").code()).isZero();
+            assertThat(verify().code()).isEqualTo(3);
+
+            target.primary().command("FUNCTION", "FLUSH");
+            source.primary().command("FUNCTION", "LOAD", library);
+            assertThat(verify("--match", "a").code()).isEqualTo(3);
+        } finally {
+            source.primary().command("FUNCTION", "FLUSH");
+            target.primary().command("FUNCTION", "FLUSH");
+        }
     }
 
     @Test

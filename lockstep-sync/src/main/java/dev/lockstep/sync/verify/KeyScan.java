@@ -100,6 +100,19 @@ final class KeyScan {
         }
     }
 
+    /** Scans only until the first key. */
+    boolean findsAny() throws InterruptedException {
+        for (String shard : new SideInspector(side).shardsWith(wantedSlots)) {
+            ShardScan scan = new ShardScan(side, shard, database, filter.scanPattern());
+            for (List<byte[]> keys = scan.next(); keys != null; keys = scan.next()) {
+                if (keys.stream().anyMatch(key -> wantedSlots.get(KeySlot.of(key)) && filter.selectsUserKey(key))) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
     /** How many keys {@link #run} has found, without those that it scanned again after a failover or a migration. */
     long keyCount() {
         return IntStream.range(0, KeySlot.COUNT).mapToLong(keysBySlot::get).sum();

@@ -43,6 +43,7 @@ public final class Verify {
     private KeyMapping mapping = KeyMapping.NONE;
     private boolean comparesFieldExpiry = true;
     private boolean isTargetShared;
+    private boolean allowsEmptySelection;
     private List<SlotRange> slots = List.of(SlotRange.ALL);
     private VerifyListener listener = now -> {};
 
@@ -110,6 +111,15 @@ public final class Verify {
      */
     public Verify sharedTarget() {
         isTargetShared = true;
+        return this;
+    }
+
+    /**
+     * Accepts patterns or databases that select none of the source's keys. By default the verdict is then {@code UNSETTLED}, because a
+     * misspelt pattern would make any target equal.
+     */
+    public Verify allowEmptySelection() {
+        allowsEmptySelection = true;
         return this;
     }
 
@@ -252,6 +262,7 @@ public final class Verify {
                 mapping,
                 comparesFieldExpiry,
                 isTargetShared,
+                allowsEmptySelection,
                 SlotRange.toSet(slots),
                 listener);
     }

@@ -12,7 +12,7 @@ import java.util.List;
  * @param differences keys that differ, up to the limit set by {@link Verify#named(int)}, in no particular order
  * @param unsettledKeys keys that could not be judged, up to the same limit, and what differed last
  * @param functions descriptions of the differences between the function libraries
- * @param doubts the reasons why the scan may have missed keys; usually empty
+ * @param doubts the reasons why keys may have been missed, such as a selection that matches nothing; usually empty
  * @param elapsed how long the comparison took
  */
 public record VerifyResult(

@@ -4,6 +4,7 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.sync.verify.Difference.Finding;
@@ -16,6 +17,7 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
@@ -142,7 +144,8 @@ final class VerifyRun implements AutoCloseable {
         requireTwoDeployments(uriDatabases, atSource, atTarget);
         Map<Integer, Long> sourceKeys = atSource.keysByDatabase();
         Map<Integer, Long> targetKeys = atTarget.keysByDatabase();
-        for (DatabasePair pair : pairs(uriDatabases, sourceKeys, targetKeys)) {
+        List<DatabasePair> pairs = pairs(uriDatabases, sourceKeys, targetKeys);
+        for (DatabasePair pair : pairs) {
             Both<Long> totals = new Both<>(
                     settings.estimateInSlots(sourceKeys.getOrDefault(pair.source(), 0L)),
                     settings.estimateInSlots(targetKeys.getOrDefault(pair.target(), 0L)));
@@ -152,6 +155,36 @@ final class VerifyRun implements AutoCloseable {
                 target.disconnect(pair.target());
             }
         }
+        if (comparedKeys == 0 && !settings.allowsEmptySelection() && selectsNothing(pairs, sourceKeys.keySet())) {
+            coverageWarnings.add(
+                    "the source has keys, but none of them is selected. Check --include, --exclude and the database numbers");
+        }
+    }
+
+    /** Whether the selection misses all keys of a source that has some. Looks at all slots, since one member's share may well be empty. */
+    private boolean selectsNothing(List<DatabasePair> pairs, Set<Integer> databasesWithKeys)
+            throws InterruptedException {
+        if (!settings.hasSelection()) {
+            return false;
+        }
+        boolean isShare = !settings.slots().equals(SlotSets.all());
+        List<Integer> selected = pairs.stream()
+                .map(DatabasePair::source)
+                .filter(databasesWithKeys::contains)
+                .toList();
+        return !(isShare && sourceHasKey(selected, settings.filter()))
+                && sourceHasKey(databasesWithKeys, KeyFilter.ALL);
+    }
+
+    /** Unlike the server's count, this leaves out Lockstep's own keys. */
+    private boolean sourceHasKey(Collection<Integer> databases, KeyFilter filter) throws InterruptedException {
+        for (int database : databases) {
+            if (new KeyScan(source, database, filter, SlotSets.all(), settings.settleTimeout(), rate, threads)
+                    .findsAny()) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /**
@@ -209,7 +242,8 @@ final class VerifyRun implements AutoCloseable {
         }
         Map<String, Map<String, String>> atSource = new SideInspector(source).functions();
         Map<String, Map<String, String>> atTarget = new SideInspector(target).functions();
-        if (settings.isTargetShared()) {
+        // A copy of a selection leaves the target's other libraries alone.
+        if (settings.isTargetShared() || settings.hasSelection()) {
             atTarget.values()
                     .forEach(libraries -> libraries
                             .keySet()

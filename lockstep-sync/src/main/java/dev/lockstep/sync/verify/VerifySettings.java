@@ -23,6 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param map maps the source's databases and key names to the target's
  * @param fieldExpiry whether the expiry times of hash fields are compared
  * @param isTargetShared whether the target may have function libraries of other sources
+ * @param allowsEmptySelection whether the sides are equal if the selection matches none of the source's keys
  * @param slots only keys whose source names hash to these slots are compared; must not be modified
  */
 record VerifySettings(
@@ -36,6 +37,7 @@ record VerifySettings(
         KeyMapping map,
         boolean fieldExpiry,
         boolean isTargetShared,
+        boolean allowsEmptySelection,
         BitSet slots,
         VerifyListener listener) {
 
@@ -54,6 +56,7 @@ record VerifySettings(
                 map,
                 fieldExpiry,
                 isTargetShared,
+                allowsEmptySelection,
                 both,
                 listener);
     }
@@ -84,8 +87,14 @@ record VerifySettings(
                 map,
                 fieldExpiry,
                 isTargetShared,
+                allowsEmptySelection,
                 slots,
                 both);
+    }
+
+    /** Whether patterns or databases restrict the comparison to a part of the source. */
+    boolean hasSelection() {
+        return !filter.isAll() || !databases.isEmpty() || !databasesOfUris().isEmpty();
     }
 
     /** The databases that the URIs name; empty if both name 0. */
