@@ -66,7 +66,8 @@ class UsageTest {
                                             line.
                       --fail-on=LEVEL     Exit with 3 if a problem has at least this severity:
                                             error (commands fail, or no failover is possible)
-                                            or warn (such as a replica that is down).
+                                            or warn (such as a replica that is down). Default:
+                                            error.
 
                 Backup checks:
                       --backup=DIR        Also check that this backup has a recent restore
@@ -101,7 +102,7 @@ class UsageTest {
 
                 Examples:
                   lockstep status --watch 'redis-sentinel://127.0.0.1:26379#mymaster'
-                  lockstep status --json --fail-on error redis://127.0.0.1:6379
+                  lockstep status --json --fail-on warn redis://127.0.0.1:6379
                 """);
     }
 

@@ -49,7 +49,7 @@ import picocli.CommandLine.Parameters;
             "",
             "Examples:",
             "  ${ROOT-COMMAND-NAME} status --watch 'redis-sentinel://127.0.0.1:26379#mymaster'",
-            "  ${ROOT-COMMAND-NAME} status --json --fail-on error redis://127.0.0.1:6379"
+            "  ${ROOT-COMMAND-NAME} status --json --fail-on warn redis://127.0.0.1:6379"
         })
 public final class StatusCommand implements Callable<Integer> {
 
@@ -71,7 +71,7 @@ public final class StatusCommand implements Callable<Integer> {
             paramLabel = "LEVEL",
             description =
                     "Exit with 3 if a problem has at least this severity: error (commands fail, or no failover is possible) or warn"
-                            + " (such as a replica that is down).",
+                            + " (such as a replica that is down). Default: error.",
             order = 3)
     private @Nullable Severity failOn;
 
@@ -135,15 +135,16 @@ public final class StatusCommand implements Callable<Integer> {
         Snapshot snapshot = observation.settledSnapshot();
         DeploymentStatus status = toStatus(observation, snapshot);
         show(status, output::lines, output);
-        if (failOn != null) {
-            return failOn.isReached(DeploymentStatus.findings(snapshot, status.backup()))
-                    ? ExitCode.FINDINGS
-                    : ExitCode.OK;
-        }
         // A no-primary finding without a shard means that a proxy answers, but the server behind it does not.
         boolean onlyProxyAnswers = snapshot.findings().stream()
                 .anyMatch(finding -> finding.code().equals("no-primary") && finding.shard() == null);
-        return onlyProxyAnswers ? ExitCode.CANNOT_CONNECT : ExitCode.OK;
+        if (onlyProxyAnswers && failOn == null) {
+            return ExitCode.CANNOT_CONNECT;
+        }
+        Severity threshold = failOn == null ? Severity.ERROR : failOn;
+        return threshold.isReached(DeploymentStatus.findings(snapshot, status.backup()))
+                ? ExitCode.FINDINGS
+                : ExitCode.OK;
     }
 
     private DeploymentStatus toStatus(Observation observation, Snapshot snapshot) {

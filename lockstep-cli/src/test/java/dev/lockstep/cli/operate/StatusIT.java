@@ -284,9 +284,7 @@ class StatusIT {
                 assertThat(run.out()).contains("ERROR: the sentinels cannot authorize a failover: NOQUORUM");
                 assertThat(run.code()).isEqualTo(3);
             });
-            assertThat(Run.of("status", group.uri()).code())
-                    .as("as it was released")
-                    .isZero();
+            assertThat(Run.of("status", group.uri()).code()).isEqualTo(3);
         }
     }
 
@@ -354,9 +352,7 @@ class StatusIT {
             nodes.get(2).kill();
             await().atMost(Duration.ofSeconds(30))
                     .untilAsserted(() -> assertFails(cluster, "ERROR: slots ", ": primary 127.0.0.1:" + dead));
-            assertThat(Run.of("status", cluster.uri()).code())
-                    .as("as it was released")
-                    .isZero();
+            assertThat(Run.of("status", cluster.uri()).code()).isEqualTo(3);
         }
     }
 
