@@ -57,7 +57,7 @@ record HelpGroup(String heading, List<String> names) {
                 List.of(
                         group(COMMON, "--port --bind --ipv4-only --allow-no-password --config"),
                         group("Failover and shutdown", "--max-wait --max-waiting --drain"),
-                        group("TLS", "--tls-cert --tls-key --tls-ca --lend-certificate"),
+                        group("TLS", "--tls-cert --tls-key --tls-ca --lend-certificate --allow-plaintext"),
                         group("Monitoring", "--log --listen --token-file"));
             case "sync" ->
                 List.of(

@@ -88,6 +88,13 @@ public final class Proxy implements AutoCloseable {
             throw new ProxyException("--ipv4-only requires an IPv4 address, but the listen address is "
                     + Peer.text(settings.address) + ". Specify an IPv4 address such as 0.0.0.0");
         }
+        if (settings.exposesPlaintext()) {
+            throw new ProxyException(
+                    "The deployment uses TLS, but clients on other hosts would send their passwords and"
+                            + " data to " + Peer.text(settings.address)
+                            + " unencrypted. Add --tls-cert and --tls-key, or bind"
+                            + " to 127.0.0.1. If the network encrypts the traffic, as a service mesh does, add --allow-plaintext");
+        }
         TlsContext clientTls = settings.clientTls == null ? null : TlsContext.fromClients(settings.clientTls);
         NetworkThreads threads = NetworkThreads.start(2);
         closers.push(threads::close);

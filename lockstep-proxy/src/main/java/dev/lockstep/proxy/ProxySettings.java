@@ -25,6 +25,7 @@ public final class ProxySettings {
     long maxConnections = connectionLimit();
     boolean ipv4Only;
     boolean allowNoPassword;
+    boolean allowPlaintext;
     boolean lendCertificate;
 
     @Nullable
@@ -116,6 +117,12 @@ public final class ProxySettings {
         return this;
     }
 
+    /** Whether other machines may connect without TLS although the deployment uses it, as in a service mesh; default false. */
+    public ProxySettings allowPlaintext(boolean allow) {
+        allowPlaintext = allow;
+        return this;
+    }
+
     /** Whether the clients' connections present the deployment's client certificate to the servers; default false. */
     public ProxySettings lendCertificate(boolean lend) {
         if (lend && deployment.tls() == null) {
@@ -133,6 +140,14 @@ public final class ProxySettings {
     public ProxySettings tls(Path certFile, Path keyFile, @Nullable Path caFile) {
         clientTls = new Tls(SslVerifyMode.CA, caFile, certFile, keyFile);
         return this;
+    }
+
+    /** Whether traffic that the deployment encrypts would cross the network in clear, without the user's consent. */
+    boolean exposesPlaintext() {
+        return deployment.tls() != null
+                && clientTls == null
+                && !address.getAddress().isLoopbackAddress()
+                && !allowPlaintext;
     }
 
     /** Whether only the server's password keeps other machines out. Its protected mode does not, since it sees the proxy's address. */

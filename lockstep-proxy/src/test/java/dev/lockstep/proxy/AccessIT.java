@@ -31,6 +31,22 @@ class AccessIT {
     }
 
     @Test
+    void aServerWithTlsIsNotOpenedToTheNetworkInPlaintext() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().tls(true).start()) {
+            assertThatThrownBy(() ->
+                            Proxy.start(settings(redis).bind("0.0.0.0", 0)).close())
+                    .isInstanceOf(ProxyException.class)
+                    .hasMessageContainingAll("--tls-cert", "--allow-plaintext");
+            assertThat(settings(redis).bind("0.0.0.0", 0).allowPlaintext(true).exposesPlaintext())
+                    .isFalse();
+            try (Proxy local = Proxy.start(settings(redis));
+                    Wire wire = new Wire(local)) {
+                assertThat(wire.call("PING")).isEqualTo("+PONG");
+            }
+        }
+    }
+
+    @Test
     void theLogNamesAClientWithAWrongPasswordAsTheServerDoes() throws Exception {
         try (LocalDeployment redis = LocalRedis.standalone().password("secret").start();
                 Warnings log = new Warnings();

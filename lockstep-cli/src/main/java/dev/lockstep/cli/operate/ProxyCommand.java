@@ -131,6 +131,12 @@ public final class ProxyCommand implements Callable<Integer> {
     private boolean lendCertificate;
 
     @Option(
+            names = "--allow-plaintext",
+            description = "Allow remote clients without TLS even if the deployment uses TLS, as behind a service mesh.",
+            order = 24)
+    private boolean allowPlaintext;
+
+    @Option(
             names = "--log",
             description = "Log startup and shutdown messages to stderr instead of printing them to stdout.",
             order = 32)
@@ -193,6 +199,7 @@ public final class ProxyCommand implements Callable<Integer> {
                 .bind(bind, port)
                 .ipv4Only(ipv4Only)
                 .allowNoPassword(allowNoPassword)
+                .allowPlaintext(allowPlaintext)
                 .lendCertificate(lendCertificate);
         Systemd.listeningSocket().ifPresent(settings::inheritSocket);
         if (maxWait != null) {
