@@ -31,7 +31,9 @@ class DocumentedJsonTest {
     private static final Pattern NAME = Pattern.compile("`([a-z][A-Za-z0-9]*)`");
 
     /** Commands and values. */
-    private static final List<String> OTHER_NAMES = List.of("status standalone sentinel cluster warn error doctor down syncing sync verify replica answers silent missing twice foreign sent failed failover switchover true outage flush restart unseen firing resolved event test connecting live".split(" "));
+    private static final List<String> OTHER_NAMES = List.of(
+            "watch null up drill standalone sentinel cluster warn error doctor down syncing sync verify replica answers silent missing twice foreign sent failed failover switchover true outage flush restart unseen firing resolved event test connecting live"
+                    .split(" "));
 
     private static Stream<String> fields(Type type) {
         if (type instanceof ParameterizedType generic) {
@@ -48,24 +50,24 @@ class DocumentedJsonTest {
 
     /** By name, because these records are not public. */
     private static final List<String> RECORDS = List.of(
-                "dev.lockstep.cli.operate.DeploymentStatus",
-                "dev.lockstep.doctor.Report",
-                "dev.lockstep.cli.operate.SwitchoverFacts",
-                "dev.lockstep.cli.data.SyncFacts",
-                "dev.lockstep.cli.data.PreflightFacts",
-                "dev.lockstep.cli.data.CutOverFacts",
-                "dev.lockstep.cli.data.PromotionFacts",
-                "dev.lockstep.cli.data.CutOverCommand$StopWritersNotice",
-                "dev.lockstep.cli.data.BackupCommand$Facts",
-                "dev.lockstep.cli.data.RestoreFacts",
-                "dev.lockstep.cli.data.BackupList",
-                "dev.lockstep.cli.data.FolderFacts",
-                "dev.lockstep.cli.data.VerifyFacts",
-                "dev.lockstep.cli.drill.UpFacts",
-                "dev.lockstep.watch.internal.model.WatchState",
-                "dev.lockstep.watch.internal.history.History$Timeline",
-                "dev.lockstep.watch.internal.alarm.Alarm",
-                "dev.lockstep.watch.CopyState");
+            "dev.lockstep.cli.operate.DeploymentStatus",
+            "dev.lockstep.doctor.Report",
+            "dev.lockstep.cli.operate.SwitchoverFacts",
+            "dev.lockstep.cli.data.SyncFacts",
+            "dev.lockstep.cli.data.PreflightFacts",
+            "dev.lockstep.cli.data.CutOverFacts",
+            "dev.lockstep.cli.data.PromotionFacts",
+            "dev.lockstep.cli.data.CutOverCommand$StopWritersNotice",
+            "dev.lockstep.cli.data.BackupCommand$Facts",
+            "dev.lockstep.cli.data.RestoreFacts",
+            "dev.lockstep.cli.data.BackupList",
+            "dev.lockstep.cli.data.FolderFacts",
+            "dev.lockstep.cli.data.VerifyFacts",
+            "dev.lockstep.cli.drill.UpFacts",
+            "dev.lockstep.watch.internal.model.WatchState",
+            "dev.lockstep.watch.internal.history.History$Timeline",
+            "dev.lockstep.watch.internal.alarm.Alarm",
+            "dev.lockstep.watch.CopyState");
 
     @ParameterizedTest
     @FieldSource("RECORDS")
@@ -81,7 +83,11 @@ class DocumentedJsonTest {
             fields(Class.forName(record)).forEach(printed::add);
         }
 
-        assertThat(NAME.matcher(Files.readString(PAGE)).results().map(name -> name.group(1)).distinct().filter(name -> !printed.contains(name)))
+        assertThat(NAME.matcher(Files.readString(PAGE))
+                        .results()
+                        .map(name -> name.group(1))
+                        .distinct()
+                        .filter(name -> !printed.contains(name)))
                 .as("names on the page that are no fields")
                 .containsExactlyInAnyOrderElementsOf(OTHER_NAMES);
     }

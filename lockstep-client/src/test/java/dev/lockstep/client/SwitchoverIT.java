@@ -1,6 +1,8 @@
 package dev.lockstep.client;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -13,6 +15,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Switchover;
 import dev.lockstep.topology.SwitchoverException;
 import dev.lockstep.topology.TopologyWatcher;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
@@ -64,6 +67,35 @@ class SwitchoverIT {
 
     @Tag("long")
     @Test
+    void anotherLibraryIsDisconnectedInsteadOfGettingReadonlyAndNoCallOfLockstepFails() throws Exception {
+        try (LocalDeployment redis = LocalRedis.sentinel().start();
+                Lockstep cache = impatient(redis);
+                NetworkThreads threads = NetworkThreads.start(2);
+                TopologyWatcher watcher = TopologyWatcher.open(Deployment.parse(redis.uri()), threads.resources());
+                Socket other =
+                        new Socket(redis.primary().host(), redis.primary().port());
+                CountingLoad load = CountingLoad.of(4, cache)) {
+            other.setSoTimeout(60_000);
+            load.awaitCalls(500);
+
+            Switchover done = Switchover.run(watcher, null, step -> {
+                if (step.startsWith("Writes are paused")) {
+                    assertThatCode(() -> other.getOutputStream().write("INCR other\r\n".getBytes(US_ASCII)))
+                            .doesNotThrowAnyException();
+                }
+            });
+            load.awaitCalls(500);
+
+            load.stop();
+            assertThat(other.getInputStream().readAllBytes()).asString(US_ASCII).isEmpty();
+            assertThat(done.remarks()).isEmpty();
+            assertThat(load.failures()).isEmpty();
+            assertThat(load.lost()).isEmpty();
+        }
+    }
+
+    @Tag("long")
+    @Test
     void noCallFailsIfTheSwitchoverWaitsForTheSentinels() throws Exception {
         try (LocalDeployment redis = LocalRedis.sentinel().start();
                 Lockstep cache = Lockstep.connect(redis.uri());
@@ -95,7 +127,7 @@ class SwitchoverIT {
             old.command("ACL", "SETUSER", "default", ">only-here");
             assertThatThrownBy(() -> cache.switchover(at(replica).toString()))
                     .isInstanceOf(SwitchoverException.class)
-                    .hasMessageContainingAll("the user is currently connected", "acceptDifferences");
+                    .hasMessageContainingAll("would be unable to authenticate", "acceptDifferences");
             Switchover done = cache.switchover(at(replica).toString(), true);
             load.awaitCalls(500);
 

@@ -5,6 +5,7 @@ import dev.lockstep.client.internal.runtime.Scheduler;
 import dev.lockstep.client.internal.runtime.TopologySource;
 import dev.lockstep.topology.internal.connect.Dialer;
 import dev.lockstep.topology.internal.connect.ProbeSockets;
+import dev.lockstep.topology.internal.decide.WatcherPurpose;
 import dev.lockstep.topology.internal.observe.TopologyTracker;
 import dev.lockstep.topology.internal.probe.ClientPollSchedule;
 import dev.lockstep.topology.internal.probe.NodeAliases;
@@ -50,7 +51,7 @@ public final class SimulatedWatcher implements TopologySource {
                 new WeakInterner(),
                 new ClientPollSchedule(
                         deployment, deployment.hasHeartbeat(), callsWait, () -> true, scheduler.nowNanos()),
-                false,
+                WatcherPurpose.CLIENT,
                 deployment.isFirstSeedWriter());
         this.observation = new TopologyTracker(context, (before, after) -> {
             if (after.version() != before.version()) {

@@ -35,14 +35,17 @@ public record Switchover(
 
     /** Changes how a switchover proceeds. */
     public enum Option {
-        /** Go on, with a warning, if applications could not log in or write at the new primary. */
+        /** Go on, with a warning, if the new primary would lock applications out, refuse writes, or keep less data. */
         ACCEPT_DIFFERENCES,
         /**
          * Keep writes paused until the sentinels name the new primary, about a second longer, and then disconnect the clients that rely
-         * on them, so that these get no {@code READONLY} or {@code UNBLOCKED} error. Before Redis 7.2 this disconnects Lockstep's client
-         * too, which then fails the writes that it cannot safely repeat. No effect on a Redis Cluster.
+         * on them, so that these get no {@code READONLY} or {@code UNBLOCKED} error. By default that is done for the clients that are
+         * known to use another library. This option includes those that may be Lockstep's, which then fails the writes that it cannot
+         * safely repeat; Redis tells them apart since 7.2. No effect on a Redis Cluster.
          */
-        WAIT_FOR_SENTINELS
+        WAIT_FOR_SENTINELS,
+        /** End the pause as early as possible, even if clients of other libraries then get errors. */
+        NO_WAIT_FOR_SENTINELS
     }
 
     public Switchover {
@@ -73,8 +76,7 @@ public record Switchover(
     /**
      * As {@link #run(TopologyWatcher, NodeAddress, Consumer)}.
      *
-     * @param acceptDifferences whether to go on, with a warning, if applications could not log in or write at the new primary. What
-     *     could lose an acknowledged write is still refused
+     * @param acceptDifferences whether to go on, with a warning, as {@link Option#ACCEPT_DIFFERENCES} does. What could lose an acknowledged write is still refused
      */
     public static Switchover run(
             TopologyWatcher watcher,

@@ -4,6 +4,7 @@ import dev.lockstep.topology.internal.NameResolver;
 import dev.lockstep.topology.internal.StallAwareTimeout;
 import dev.lockstep.topology.internal.connect.AsyncClient;
 import dev.lockstep.topology.internal.connect.Dialer;
+import dev.lockstep.topology.internal.decide.WatcherPurpose;
 import dev.lockstep.topology.internal.observe.Diagnosis;
 import dev.lockstep.topology.internal.observe.TopologyTracker;
 import dev.lockstep.topology.internal.observe.WatcherLoop;
@@ -71,8 +72,6 @@ public final class TopologyWatcher implements AutoCloseable {
     private volatile boolean closed;
 
     /**
-     * @param isStrict true to require real Redis servers of the configured mode; false to also accept proxies, and a standalone address
-     *     that leads to a cluster
      * @param sharedLoop the loop of a {@link TopologyMonitor}; null to run on a dedicated thread
      */
     private TopologyWatcher(
@@ -80,8 +79,9 @@ public final class TopologyWatcher implements AutoCloseable {
             ClientResources resources,
             LongSupplier nanoClock,
             PollSchedule schedule,
-            boolean isStrict,
+            WatcherPurpose purpose,
             @Nullable WatcherLoop sharedLoop) {
+        boolean isStrict = purpose == WatcherPurpose.JOB;
         this.schedule = schedule;
         this.deployment = deployment;
         this.nanoClock = nanoClock;
@@ -111,7 +111,7 @@ public final class TopologyWatcher implements AutoCloseable {
                 aliases,
                 new WeakInterner(),
                 schedule,
-                isStrict,
+                purpose,
                 deployment.isFirstSeedWriter());
         this.tracker = new TopologyTracker(context, new Publisher());
     }
@@ -146,7 +146,7 @@ public final class TopologyWatcher implements AutoCloseable {
      */
     public static TopologyWatcher open(Deployment deployment, ClientResources resources, LongSupplier nanoClock) {
         TopologyWatcher watcher =
-                new TopologyWatcher(deployment, resources, nanoClock, PollSchedule.ROUTING, true, null);
+                new TopologyWatcher(deployment, resources, nanoClock, PollSchedule.ROUTING, WatcherPurpose.JOB, null);
         boolean opened = false;
         try {
             watcher.start().awaitPrimary();
@@ -167,12 +167,14 @@ public final class TopologyWatcher implements AutoCloseable {
      * {@link Topology#unkeptPromises()} lists the client guarantees that then do not hold, and {@link #deployment()} has the detected mode.
      */
     public static TopologyWatcher openLater(Deployment deployment, ClientResources resources) {
-        return new TopologyWatcher(deployment, resources, System::nanoTime, PollSchedule.ROUTING, false, null).start();
+        return new TopologyWatcher(
+                        deployment, resources, System::nanoTime, PollSchedule.ROUTING, WatcherPurpose.OBSERVER, null)
+                .start();
     }
 
     /**
-     * As {@link #openLater}, for a client process that may be one of hundreds. It polls less often, and is rate-limited in an outage. Both
-     * suppliers must be fast and thread-safe.
+     * As {@link #openLater}, for a client process that may be one of hundreds. It polls less often, and is rate-limited in an outage. It
+     * has no primary while the seeds are split evenly between two deployments. Both suppliers must be fast and thread-safe.
      *
      * @param hasWaitingCalls whether the process has calls that wait
      * @param inUse whether it has made calls lately, or relies on the topology in another way
@@ -181,12 +183,14 @@ public final class TopologyWatcher implements AutoCloseable {
             Deployment deployment, ClientResources resources, BooleanSupplier hasWaitingCalls, BooleanSupplier inUse) {
         PollSchedule schedule = new ClientPollSchedule(
                 deployment, deployment.hasHeartbeat(), hasWaitingCalls, inUse, System.nanoTime());
-        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, false, null).start();
+        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, WatcherPurpose.CLIENT, null)
+                .start();
     }
 
     static TopologyWatcher onSharedLoop(
             Deployment deployment, ClientResources resources, PollSchedule schedule, WatcherLoop loop) {
-        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, false, loop).start();
+        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, WatcherPurpose.OBSERVER, loop)
+                .start();
     }
 
     /** A message that explains why no primary has been verified yet; empty after the first primary is verified. */
@@ -314,6 +318,20 @@ public final class TopologyWatcher implements AutoCloseable {
      */
     public List<NodeAddress> strayAddresses() {
         return tracker.strayAddresses();
+    }
+
+    /**
+     * Fails if an address of the URI leads to another deployment. Call it after {@link #awaitPrimary()}, and before a change that cannot
+     * be undone: even most of the addresses can be the stale ones.
+     *
+     * @throws TopologyException with the addresses of each deployment
+     */
+    public void requireOneDeployment() {
+        List<NodeAddress> straySeeds =
+                strayAddresses().stream().filter(deployment.seeds()::contains).toList();
+        if (!straySeeds.isEmpty()) {
+            throw Diagnosis.ambiguous(deployment, straySeeds);
+        }
     }
 
     /**

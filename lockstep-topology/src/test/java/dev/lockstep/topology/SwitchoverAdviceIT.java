@@ -2,7 +2,6 @@ package dev.lockstep.topology;
 
 import static dev.lockstep.topology.Watched.at;
 import static dev.lockstep.topology.Watched.until;
-import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
@@ -11,7 +10,6 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
-import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -102,26 +100,21 @@ class SwitchoverAdviceIT {
     }
 
     @Test
-    void replicas_at_which_applications_could_not_log_in_or_write_do_not_take_over() throws IOException {
+    void replicas_at_which_applications_could_not_log_in_or_write_do_not_take_over() {
         try (LocalDeployment servers =
-                        LocalRedis.sentinel().replicas(1).quickDemotion(true).start();
-                Socket shop = connectionTo(servers.primary())) {
+                LocalRedis.sentinel().replicas(1).quickDemotion(true).start()) {
             LocalServer replica = servers.replicas().get(0);
             String[] user = ("ACL SETUSER shop on >" + SECRET + " ~* +@all").split(" ");
             servers.primary().command(user);
-            servers.primary().command("ACL", "SETUSER", "leftover", "on", ">" + SECRET);
-            logIn(shop, "shop");
             replica.command("CONFIG", "SET", "min-replicas-to-write", "2");
             replica.command("CONFIG", "SET", "maxmemory", "1000");
             assertThat(refusal(servers.uri()))
                     .contains(
                             "user shop would be unable to authenticate to " + at(replica),
-                            "the user is currently connected",
                             "--accept-differences",
                             "ACL SETUSER shop resetkeys",
                             "CONFIG SET min-replicas-to-write 1\n",
-                            "CONFIG SET maxmemory 0\n")
-                    .doesNotContain("leftover");
+                            "CONFIG SET maxmemory 0\n");
 
             replica.command(user);
             replica.command("CONFIG", "SET", "min-replicas-to-write", "1");
@@ -129,45 +122,38 @@ class SwitchoverAdviceIT {
             List<String> reported = new CopyOnWriteArrayList<>();
             SentinelSwitchoverIT.switchTo(servers.uri(), null, reported::add);
             assertThat(reported).anyMatch(line -> line.contains("min-replicas-to-write is '1', not '0'"));
-            assertThat(reported.stream().takeWhile(line -> !line.startsWith("Writes are paused")))
-                    .anyMatch(line -> line.startsWith(
-                            "Warning: user leftover would be unable to authenticate" + " to " + at(replica)));
         }
     }
 
     @Test
-    void in_a_cluster_too_only_a_user_who_may_be_connected_stops_it() throws IOException {
+    void in_a_cluster_too_a_user_who_is_not_connected_stops_it() {
+        try (LocalDeployment servers = LocalRedis.cluster().shards(1).start()) {
+            servers.primary().command("ACL", "SETUSER", "nightly", "on", ">" + SECRET);
+
+            assertThat(refusal(servers.uri())).contains("user nightly ", "--accept-differences");
+        }
+    }
+
+    @Test
+    void a_replica_that_would_keep_less_data_does_not_take_over() {
         try (LocalDeployment servers = LocalRedis.cluster().shards(1).start()) {
             LocalServer primary = servers.primary();
-            primary.command("ACL", "SETUSER", "shop", "on", ">" + SECRET);
-            try (Socket shop = connectionTo(primary)) {
-                logIn(shop, "shop");
-                assertThat(refusal(servers.uri())).contains("user shop ", "the user is currently connected");
-            }
-            primary.command("CLIENT", "KILL", "USER", "shop"); // the server may not have seen the close yet
+            LocalServer replica = servers.replicas().get(0);
+            primary.command("CONFIG", "SET", "appendonly", "no");
+            replica.command("CONFIG", "SET", "appendonly", "no");
+            primary.command("CONFIG", "SET", "save", "3600 1");
+            replica.command("CONFIG", "SET", "save", "");
+            assertThat(refusal(servers.uri())).contains("would save nothing to disk", "CONFIG SET save");
 
-            assertThat(refusal(withoutClientList(servers)))
-                    .contains("user shop ", "the user may be connected", "NOPERM", "--accept-differences");
+            primary.command("CONFIG", "SET", "appendonly", "yes");
+            replica.command("CONFIG", "SET", "maxmemory", "1gb");
+            replica.command("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
+            assertThat(refusal(servers.uri()))
+                    .contains("CONFIG SET appendonly yes", "CONFIG SET maxmemory-policy noeviction");
 
-            List<String> reported = new CopyOnWriteArrayList<>();
-            assertThat(SentinelSwitchoverIT.switchTo(servers.uri(), null, reported::add)
-                            .from())
-                    .isEqualTo(at(primary));
-            assertThat(reported).anyMatch(line -> line.startsWith("Warning: user shop "));
-        }
-    }
-
-    @Test
-    void a_user_who_is_connected_to_another_shard_stops_it() throws IOException {
-        try (LocalDeployment servers = LocalRedis.cluster().start();
-                Socket shop = connectionTo(servers.primary(16_383))) {
-            servers.primaries().forEach(node -> node.command("ACL", "SETUSER", "shop", "on", ">" + SECRET));
-            logIn(shop, "shop");
-            NodeAddress replica = at(servers.replicas(servers.primary(0)).get(0));
-            assertThat(catchThrowableOfType(
-                            SwitchoverException.class,
-                            () -> SentinelSwitchoverIT.switchTo(servers.uri(), replica, line -> {})))
-                    .hasMessageContainingAll("user shop ", "the user is currently connected");
+            replica.command("CONFIG", "SET", "appendonly", "yes");
+            replica.command("CONFIG", "SET", "maxmemory", "0");
+            assertThat(switchOver(servers.uri()).to()).isEqualTo(at(replica));
         }
     }
 
@@ -183,17 +169,6 @@ class SwitchoverAdviceIT {
         String user = "ACL SETUSER blind on >" + SECRET + " ~* +@all -client +client|id +client|setname";
         servers.dataNodes().forEach(node -> node.command(user.split(" ")));
         return servers.uri().replace("://", "://blind:" + SECRET + "@");
-    }
-
-    private static Socket connectionTo(LocalServer server) throws IOException {
-        Socket socket = new Socket(server.host(), server.port());
-        socket.setSoTimeout(20_000);
-        return socket;
-    }
-
-    private static void logIn(Socket socket, String user) throws IOException {
-        socket.getOutputStream().write(("AUTH " + user + " " + SECRET + "\r\n").getBytes(US_ASCII));
-        assertThat(socket.getInputStream().readNBytes(3)).asString(US_ASCII).isEqualTo("+OK");
     }
 
     @Test

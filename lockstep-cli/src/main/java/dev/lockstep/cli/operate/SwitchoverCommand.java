@@ -34,8 +34,9 @@ import picocli.CommandLine.Parameters;
             "Works with Sentinel and Redis Cluster. In a cluster with several shards, --to is"
                     + " required and also selects the shard.",
             "",
-            "Writes are paused for less than a second. Afterwards, clients that still use the old"
-                    + " primary get a READONLY or MOVED error. With Sentinel and --to, the command can take up to"
+            "Writes are paused for less than a second, or about a second longer while waiting for the"
+                    + " sentinels. Clients that then still use the old primary get a READONLY or MOVED error."
+                    + " With Sentinel and --to, the command can take up to"
                     + " 10 s longer, because the sentinels must first pick up the replica's new priority.",
             "",
             "For the URI syntax, see: ${ROOT-COMMAND-NAME} status --help",
@@ -59,20 +60,20 @@ public final class SwitchoverCommand implements Callable<Integer> {
 
     @Option(
             names = "--accept-differences",
-            description =
-                    "Proceed even if applications may be unable to authenticate or write to the new primary, or an"
-                            + " atomic slot migration would be aborted.",
+            description = "Proceed even if the new primary lacks a user, a module or the primary's persistence, would"
+                    + " reject writes or evict keys, or an atomic slot migration would be aborted.",
             order = 2)
     private boolean acceptDifferences;
 
     @Option(
             names = "--wait-for-sentinels",
-            description =
-                    "For applications without Lockstep's client: pause writes about 1 s longer, until the sentinels"
-                            + " name the new primary, and then disconnect them. They get no READONLY or UNBLOCKED"
-                            + " error. Before Redis 7.2, this can fail writes of Lockstep's client.",
+            negatable = true,
+            description = "Pause writes about 1 s longer, until the sentinels name the new primary, and then disconnect"
+                    + " the clients, so that they get no READONLY or UNBLOCKED error. Default: only for clients"
+                    + " that cannot be Lockstep's. Before Redis 7.2, the option can fail writes of Lockstep's"
+                    + " client.",
             order = 3)
-    private boolean waitForSentinels;
+    private @Nullable Boolean waitForSentinels;
 
     @Mixin
     private final CommonOptions common = CommonOptions.withJson(4, "Print one JSON object.");
@@ -105,8 +106,9 @@ public final class SwitchoverCommand implements Callable<Integer> {
         if (acceptDifferences) {
             options.add(Switchover.Option.ACCEPT_DIFFERENCES);
         }
-        if (waitForSentinels) {
-            options.add(Switchover.Option.WAIT_FOR_SENTINELS);
+        if (waitForSentinels != null) {
+            options.add(
+                    waitForSentinels ? Switchover.Option.WAIT_FOR_SENTINELS : Switchover.Option.NO_WAIT_FOR_SENTINELS);
         }
         return options;
     }

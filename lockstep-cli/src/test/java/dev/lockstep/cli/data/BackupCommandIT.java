@@ -59,7 +59,9 @@ class BackupCommandIT {
             Run made = Run.of("backup", "--from", from, "--dir", folder, "--once");
             assertThat(made.code()).as(made.err()).isZero();
             assertThat(made.out()).endsWith("not ACL users or server configuration.\n");
-            assertThat(Run.of("backup", "--from", from, "--dir", temp + "/other", "--once", "--json").code()).isZero();
+            assertThat(Run.of("backup", "--from", from, "--dir", temp + "/other", "--once", "--json")
+                            .code())
+                    .isZero();
 
             Run status = Run.of("status", from, "--backup", folder, "--fail-on=warn");
             assertThat(status.code()).isZero();
@@ -82,7 +84,9 @@ class BackupCommandIT {
             assertThat(Run.of("restore", folder, "--until", printedSeconds, "--into", temp + "/into")
                             .out())
                     .contains("(Unix time " + printedSeconds + ")");
-            assertThat(Run.of("restore", folder, "--to", to, "--existing=wipe", "--json").code()).isZero();
+            assertThat(Run.of("restore", folder, "--to", to, "--existing=wipe", "--json")
+                            .code())
+                    .isZero();
 
             Run old = Run.of("status", from, "--backup", folder, "--backup-age=1ms", "--fail-on=warn", "--json");
             assertThat(old.code()).isEqualTo(3);
@@ -127,7 +131,8 @@ class BackupCommandIT {
             assertThat(Run.of("verify", folder + "-gone", "--max-age=26h").code())
                     .isEqualTo(3);
 
-            assertThat(Run.of("verify", folder, "--max-age=26h", "--json").code()).isZero();
+            assertThat(Run.of("verify", folder, "--max-age=26h", "--json").code())
+                    .isZero();
 
             Run listed = Run.of("restore", folder, "--list", "--json");
             assertThat(listed.code()).isZero();
@@ -168,7 +173,9 @@ class BackupCommandIT {
                 Files.copy(file, folder.resolve(stored.relativize(file)));
             }
         }
-        assertThat(Run.of("restore", folder.toString(), "--until=marked", "--into", temp + "/into", "--json").code()).isZero();
+        assertThat(Run.of("restore", folder.toString(), "--until=marked", "--into", temp + "/into", "--json")
+                        .code())
+                .isZero();
 
         long later =
                 BackupState.of(folder).latest().orElseThrow().plusSeconds(60).toEpochMilli();

@@ -34,7 +34,7 @@ class SwitchoverIT {
         try (LocalDeployment redis =
                 LocalRedis.sentinel().password("s3cret").quickDemotion(true).start()) {
             LocalServer first = redis.primary();
-            first.command("ACL", "SETUSER", "leftover", "on", ">s3cret");
+            first.command("CONFIG", "SET", "timeout", "3600");
             Run text = Run.of("switchover", redis.uri());
             assertThat(text.code()).as(text.err()).isZero();
             LocalServer second = redis.primary();
@@ -46,14 +46,14 @@ class SwitchoverIT {
                     .doesNotContain("s3cret", "note");
             assertThat(text.err())
                     .contains("Checking mymaster", "Writes are paused", at(second) + " is the primary")
-                    .containsSubsequence("Warning: user leftover would be unable to authenticate", "Writes are paused")
+                    .containsSubsequence("Warning: ", "timeout is '0', not '3600'", "Writes are paused")
                     .doesNotContain("s3cret");
 
             second.command("ACL", "SETUSER", "default", ">only-here");
             Run lockout = Run.of("switchover", "--to", at(first), redis.uri());
             assertThat(lockout.code()).isEqualTo(1);
             assertThat(lockout.err())
-                    .contains("user default ", "the user is currently connected", "--accept-differences");
+                    .contains("user default ", "would be unable to authenticate", "--accept-differences");
 
             Run json = Run.of("switchover", "--json", "--accept-differences", "--to", at(first), redis.uri());
             assertThat(json.code()).as(json.err()).isZero();

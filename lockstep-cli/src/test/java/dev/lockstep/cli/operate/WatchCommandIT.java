@@ -105,6 +105,5 @@ class WatchCommandIT {
                 .filter(line -> line.contains("backup-old") && line.endsWith("}}"))
                 .findFirst();
         assertThat(alarm).isPresent();
-
     }
 }

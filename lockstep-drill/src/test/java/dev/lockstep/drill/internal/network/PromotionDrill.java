@@ -121,9 +121,7 @@ final class PromotionDrill {
                     .map(name -> SyncState.valueOf(name.toUpperCase(Locale.ROOT)))
                     .toList();
             PromotionDrill drill = new PromotionDrill(
-                    new Network(false, Path.of(arguments[1])),
-                    Path.of(arguments[0]),
-                    arguments[2].equals("cluster"));
+                    new Network(false, Path.of(arguments[1])), Path.of(arguments[0]), arguments[2].equals("cluster"));
             for (SyncState state : states.isEmpty() ? List.of(SyncState.values()) : states) {
                 drill.run(state);
             }

@@ -8,6 +8,7 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.ServerVersion;
 import io.netty.channel.EventLoop;
@@ -65,10 +66,16 @@ public final class ServerAccess implements AutoCloseable {
      *
      * @param threads used for watching the topology; the caller closes them
      * @param threadName the name of the new event loops' threads
-     * @throws dev.lockstep.topology.TopologyException if the deployment cannot be reached
+     * @throws TopologyException if the deployment cannot be reached, or one of its addresses leads to another deployment
      */
     public static ServerAccess open(Deployment deployment, NetworkThreads threads, String threadName) {
         TopologyWatcher watcher = TopologyWatcher.open(RoundTripTime.withWanTimeouts(deployment), threads.resources());
+        try {
+            watcher.requireOneDeployment();
+        } catch (TopologyException e) {
+            watcher.close();
+            throw e;
+        }
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
             watcher.addListener(new OutdatedUriWarner(deployment.seeds()));
         }

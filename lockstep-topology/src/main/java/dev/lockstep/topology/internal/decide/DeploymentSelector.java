@@ -23,8 +23,8 @@ public final class DeploymentSelector {
 
     /* Related member lists form a group. The selected group is:
      *
-     * 1. Until a primary is verified, the one at which most seeds answer; at a tie, that of the first seed, unless its
-     * sentinels seem to have lost their state.
+     * 1. Until a primary is verified, the one at which most seeds answer; sentinels that seem to have lost their state lose a tie.
+     * Any other tie is never settled, except for an observer, which takes the deployment of the first seed.
      *
      * 2. Afterwards, the one that shares most IDs with what the selected group has listed so far. So the identity survives the
      * replacement of all servers, one after another.
@@ -80,6 +80,7 @@ public final class DeploymentSelector {
         }
     }
 
+    private final WatcherPurpose purpose;
     private final List<NodeAddress> seeds;
     private final Set<NodeAddress> fallbackSeeds = new HashSet<>();
     private final long seedTimeoutNanos;
@@ -96,6 +97,7 @@ public final class DeploymentSelector {
     private Group selected = Group.NONE;
     private Group strays = Group.NONE;
     private boolean settled;
+    private boolean tied;
     private boolean committed;
 
     /** Whether any server of the selected deployment answers, and since when that is so or not. */
@@ -104,7 +106,9 @@ public final class DeploymentSelector {
     private long answeringChangedAtNanos;
 
     /** @param seedTimeoutNanos how long a start waits for further seeds after the first has answered */
-    public DeploymentSelector(List<NodeAddress> seeds, long seedTimeoutNanos, Consumer<String> warnings) {
+    public DeploymentSelector(
+            WatcherPurpose purpose, List<NodeAddress> seeds, long seedTimeoutNanos, Consumer<String> warnings) {
+        this.purpose = purpose;
         this.seeds = seeds;
         this.seedTimeoutNanos = seedTimeoutNanos;
         this.warnings = warnings;
@@ -141,11 +145,13 @@ public final class DeploymentSelector {
         if (answering) {
             coexistingIds.addAll(strays.ids);
         }
-        settled = committed
+        boolean enoughSeedsAnswered = committed
                 || groups.isEmpty()
                 || seen.allAttempted()
-                || hasMostSeeds(selected)
+                || (purpose == WatcherPurpose.CLIENT && hasMostSeeds(selected))
                 || nowNanos - answeringChangedAtNanos >= seedTimeoutNanos;
+        tied = enoughSeedsAnswered && !committed && purpose != WatcherPurpose.OBSERVER && hasRival(groups);
+        settled = enoughSeedsAnswered && !tied;
         if (settled) {
             warnOfStrays(groups);
         }
@@ -185,19 +191,31 @@ public final class DeploymentSelector {
 
     /** Rule 1. */
     private Group elect(List<Group> groups, Predicate<Group> isCandidate) {
-        boolean anyJoined = groups.stream()
-                .flatMap(group -> group.lists.stream())
-                .anyMatch(list -> list.stage() == MemberList.Stage.JOINED);
         return groups.stream()
                 .filter(isCandidate)
-                .min(Comparator.comparing(Group::isBlank)
-                        .thenComparingLong(group -> -countSeeds(group))
-                        .thenComparing(group -> anyJoined && group.isUnformed())
+                .min(byVotes(groups)
                         .thenComparingLong(this::firstSeedIndex)
                         .thenComparingLong(group -> -fallbackSeeds.stream()
                                 .filter(group.addresses::contains)
                                 .count()))
                 .orElse(Group.NONE);
+    }
+
+    /** Orders the groups by what speaks for them, best first. The order of the seeds says nothing. */
+    private Comparator<Group> byVotes(List<Group> groups) {
+        boolean anyJoined = groups.stream()
+                .flatMap(group -> group.lists.stream())
+                .anyMatch(list -> list.stage() == MemberList.Stage.JOINED);
+        return Comparator.comparing(Group::isBlank)
+                .thenComparingLong(group -> -countSeeds(group))
+                .thenComparing(group -> anyJoined && group.isUnformed());
+    }
+
+    private boolean hasRival(List<Group> groups) {
+        Comparator<Group> order = byVotes(groups);
+        return !selected.isBlank()
+                && countSeeds(selected) > 0
+                && groups.stream().anyMatch(group -> !group.equals(selected) && order.compare(group, selected) == 0);
     }
 
     /** Sentinels that have each started with a primary of their own do not vote together. */
@@ -240,15 +258,7 @@ public final class DeploymentSelector {
         warnedStrays.removeAll(selected.addresses);
         for (Group group : groups) {
             if (!group.equals(selected) && !group.isBlank() && warnedStrays.addAll(group.addresses)) {
-                boolean tied = !committed
-                        && firstSeedIndex(selected) < firstSeedIndex(group)
-                        && countSeeds(group) == countSeeds(selected);
                 warnings.accept("ignoring a different deployment found at " + group.addresses
-                        + (tied
-                                ? ". The addresses in the URI are split evenly between two deployments, so Lockstep"
-                                        + " uses the deployment listed first, at "
-                                        + selected.addresses
-                                : "")
                         + ". Correct the URI or its DNS records");
             }
         }
@@ -257,6 +267,11 @@ public final class DeploymentSelector {
     /** Whether enough seeds have answered to choose a primary. */
     public boolean isSettled() {
         return settled;
+    }
+
+    /** The addresses of the other deployments, if a tie keeps the selection from settling; else empty. */
+    public List<NodeAddress> rivals() {
+        return tied ? strays() : List.of();
     }
 
     /** Ends rule 1. Call it whenever a primary is verified. */

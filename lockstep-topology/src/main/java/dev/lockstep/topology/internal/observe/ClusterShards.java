@@ -410,7 +410,7 @@ final class ClusterShards implements Shards {
 
     @Override
     public Diagnosis diagnosis() {
-        return new Diagnosis(context.deployment(), List.of(), List.copyOf(nodes.all()));
+        return new Diagnosis(context.deployment(), List.of(), List.copyOf(nodes.all()), selector.rivals());
     }
 
     @Override

@@ -30,8 +30,11 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A probe's {@code problem()} is null while its server replies normally, and {@code wasAttempted()} is false until its first reply or
  * failure. A seed is an address from the user's URI.
+ *
+ * @param rivals where another deployment answers, if it has as many seeds as the first; else empty
  */
-public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<NodeProbe> nodes) {
+public record Diagnosis(
+        Deployment deployment, List<SentinelProbe> sentinels, List<NodeProbe> nodes, List<NodeAddress> rivals) {
 
     private static final Message RETRY_HINT = Message.of("topology.discovery.retry");
 
@@ -44,6 +47,9 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
 
     /** Whether retrying cannot help, so that startup should fail at once. */
     public boolean isPermanentFailure() {
+        if (!rivals.isEmpty()) {
+            return true;
+        }
         if (deployment.mode() == Deployment.Mode.CLUSTER) {
             // One node is enough to find the others
             return !nodes.isEmpty() && nodes.stream().allMatch(node -> isPermanent(node.problem()));
@@ -93,7 +99,21 @@ public record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, Li
                 && answer.namedPrimary().primary().equals(primary);
     }
 
+    /** The failure for a URI that leads to one deployment at some addresses, and to another at {@code strays}. */
+    public static TopologyException ambiguous(Deployment deployment, List<NodeAddress> strays) {
+        List<NodeAddress> others = deployment.seeds().stream()
+                .filter(seed -> !strays.contains(seed))
+                .toList();
+        return new TopologyException(
+                Kind.WRONG_SERVER,
+                Set.of(),
+                Message.of("topology.discovery.ambiguous", deployment, strays.toString(), others.toString()));
+    }
+
     public TopologyException toException() {
+        if (!rivals.isEmpty()) {
+            return ambiguous(deployment, rivals);
+        }
         List<Finding> findings = new ArrayList<>();
         for (SentinelProbe sentinel : sentinels) {
             Problem problem = sentinel.wasAttempted()

@@ -26,7 +26,8 @@ sealed interface Shards permits SingleShard, ClusterShards {
     }
 
     static DeploymentSelector newSelector(ProbeContext context) {
-        return new DeploymentSelector(context.deployment().seeds(), context.connectTimeoutNanos(), warnings(context));
+        return new DeploymentSelector(
+                context.purpose(), context.deployment().seeds(), context.connectTimeoutNanos(), warnings(context));
     }
 
     /** Logs the warnings about addresses that lead to another deployment. */

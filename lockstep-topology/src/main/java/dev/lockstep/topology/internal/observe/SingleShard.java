@@ -540,7 +540,10 @@ final class SingleShard implements Shards {
     @Override
     public Diagnosis diagnosis() {
         return new Diagnosis(
-                context.deployment(), sentinels == null ? List.of() : sentinels.probes(), List.copyOf(nodes.all()));
+                context.deployment(),
+                sentinels == null ? List.of() : sentinels.probes(),
+                List.copyOf(nodes.all()),
+                sentinels == null ? List.of() : sentinels.selector().rivals());
     }
 
     @Override

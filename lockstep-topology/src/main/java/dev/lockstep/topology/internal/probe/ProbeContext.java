@@ -5,6 +5,7 @@ import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.connect.AsyncClient;
 import dev.lockstep.topology.internal.connect.Dialer;
+import dev.lockstep.topology.internal.decide.WatcherPurpose;
 import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +21,6 @@ import org.jspecify.annotations.Nullable;
  * @param histories the ancestry of the replication IDs seen so far
  * @param aliases maps each address of a node to its canonical address
  * @param interner deduplicates the entries of slot maps
- * @param isStrict whether a node is unusable unless it reports a replication ID, or else its role and run ID
  * @param firstSeedWrites whether the first seed is the writer endpoint, and the others are reader endpoints
  */
 public record ProbeContext(
@@ -34,7 +34,7 @@ public record ProbeContext(
         NodeAliases aliases,
         WeakInterner interner,
         PollSchedule schedule,
-        boolean isStrict,
+        WatcherPurpose purpose,
         boolean firstSeedWrites) {
 
     /** Translates an address that servers announce, and resolves it to the node's canonical address. */
@@ -48,6 +48,11 @@ public record ProbeContext(
 
     public long connectTimeoutNanos() {
         return deployment.connectTimeout().toNanos();
+    }
+
+    /** Whether a node is unusable unless it reports a replication ID, or else its role and run ID. */
+    public boolean isStrict() {
+        return purpose == WatcherPurpose.JOB;
     }
 
     public boolean isCluster() {
@@ -68,7 +73,7 @@ public record ProbeContext(
                 aliases,
                 interner,
                 schedule,
-                isStrict,
+                purpose,
                 firstSeedWrites);
     }
 

@@ -45,12 +45,25 @@ final class ClientDisconnector {
      * <p>Sentinels are spared, or they would not promote this server until they have reconnected.
      */
     static void disconnectRemaining(AdminConnection oldPrimary) {
-        disconnect(oldPrimary, idsExceptSentinels(oldPrimary.execute("CLIENT", "LIST", "TYPE", "normal")));
+        disconnect(oldPrimary, idsExceptSentinels(listClients(oldPrimary)));
     }
 
     /** As {@link #disconnectRemaining}, while writes are paused. Spares Lockstep's client, which retries only a write that was refused. */
+    static void disconnectAllButLockstep(AdminConnection oldPrimary) {
+        disconnect(oldPrimary, idsExceptLockstep(listClients(oldPrimary)));
+    }
+
+    /** As {@link #disconnectAllButLockstep}, but also spares the clients whose library is unknown. */
     static void disconnectOtherLibraries(AdminConnection oldPrimary) {
-        disconnect(oldPrimary, idsOfOtherLibraries(oldPrimary.execute("CLIENT", "LIST", "TYPE", "normal")));
+        disconnect(oldPrimary, idsOfOtherLibraries(listClients(oldPrimary)));
+    }
+
+    static boolean hasOtherLibraries(AdminConnection oldPrimary) {
+        return !idsOfOtherLibraries(listClients(oldPrimary)).isEmpty();
+    }
+
+    private static String listClients(AdminConnection node) {
+        return node.execute("CLIENT", "LIST", "TYPE", "normal");
     }
 
     private static void disconnect(AdminConnection primary, List<String> ids) {
@@ -76,6 +89,10 @@ final class ClientDisconnector {
     }
 
     static List<String> idsOfOtherLibraries(String clientList) {
+        return ids(clientList, client -> !isSentinel(client) && !mayBeLockstep(client));
+    }
+
+    static List<String> idsExceptLockstep(String clientList) {
         return ids(
                 clientList,
                 client -> !isSentinel(client) && !LettuceSettings.LIBRARY_NAME.equals(client.get("lib-name")));
@@ -94,10 +111,15 @@ final class ClientDisconnector {
         return client.getOrDefault("name", "").matches("sentinel-\\p{XDigit}{8}-(cmd|pubsub)");
     }
 
-    /** Lockstep uses RESP3, and its earlier releases call themselves Lettuce. Servers report the protocol since Redis 7.0, and the library since 7.2. */
+    /**
+     * Lockstep's client uses RESP3, and gives its own library name or none. Its copies and backups name their connections. Servers report
+     * the protocol since Redis 7.0, and the library since 7.2.
+     */
     private static boolean mayBeLockstep(Map<String, String> client) {
         String library = client.getOrDefault("lib-name", "");
-        return !"2".equals(client.get("resp")) && (library.isEmpty() || library.startsWith("Lettuce"));
+        return client.getOrDefault("name", "").startsWith("lockstep-")
+                || library.equals(LettuceSettings.LIBRARY_NAME)
+                || (library.isEmpty() && !"2".equals(client.get("resp")));
     }
 
     private static Map<String, String> parse(String line) {

@@ -31,8 +31,8 @@ final class Handover {
      * 1. Pause writes at the old primary, then read its offset: no acknowledged write has a higher one.
      * 2. Wait until every candidate replica has reached that offset.
      * 3. Send SENTINEL FAILOVER, and wait until a replica reports that it is a primary.
-     * 4. Make the old primary its replica, and only then unpause: waiting writers get READONLY, and nothing is executed. On request, first
-     * wait for the sentinels and disconnect the clients, so that they reconnect to the new primary instead.
+     * 4. Make the old primary its replica, and only then unpause: waiting writers get READONLY, and nothing is executed. If other
+     * libraries are connected, first wait for the sentinels and disconnect those clients, so that they reconnect to the new primary instead.
      *
      * A primary pings its replicas every 10 s, which advances its offset even while writes are paused. A ping between 3 and 4 would make
      * the two replication streams diverge: the old primary would need a full sync, and clients would report their last writes as lost. So
@@ -305,7 +305,11 @@ final class Handover {
 
     private void disconnectClients(NodeAddress newPrimary) {
         try {
-            if (context.waitsForSentinels()) {
+            if (context.has(Switchover.Option.WAIT_FOR_SENTINELS)) {
+                awaitSentinels(newPrimary);
+                ClientDisconnector.disconnectAllButLockstep(oldPrimary);
+            } else if (!context.has(Switchover.Option.NO_WAIT_FOR_SENTINELS)
+                    && ClientDisconnector.hasOtherLibraries(oldPrimary)) {
                 awaitSentinels(newPrimary);
                 ClientDisconnector.disconnectOtherLibraries(oldPrimary);
             } else {

@@ -1,7 +1,6 @@
 package dev.lockstep.topology.internal.switchover;
 
 import dev.lockstep.topology.Equipment;
-import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ShellText;
@@ -9,27 +8,19 @@ import dev.lockstep.topology.SwitchoverException;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.RedisCommandExecutionException;
-import io.lettuce.core.RedisException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Compares the primary's users, modules and settings with those of each replica that may succeed it in a planned switchover. */
 final class SuccessorCheck {
-    /* Only differences that would break applications refuse the switchover. Others may be its very purpose, so they are warnings. Suggested
+    /* Only differences that would break applications or lose data refuse the switchover. Others may be its very purpose, so they are warnings. Suggested
      * commands that need the operator's judgement are commented out with ShellText.decision. */
 
     private static final String MIN_REPLICAS_SETTING = "min-replicas-to-write";
-
-    /** A field of CLIENT LIST. No value there has a blank. */
-    private static final Pattern USER = Pattern.compile(" user=(\\S+)");
 
     private final SwitchoverContext context;
     private final RedisCli cli;
@@ -37,7 +28,12 @@ final class SuccessorCheck {
     private final List<String> fixCommands = new ArrayList<>();
 
     private record NodeSetup(
-            NodeAddress address, InfoText info, Equipment usersAndModules, Map<String, String> settings) {}
+            NodeAddress address, InfoText info, Equipment usersAndModules, Map<String, String> settings) {
+
+        boolean mayEvict() {
+            return info.number("maxmemory", 0) > 0 && !"noeviction".equals(info.field("maxmemory_policy"));
+        }
+    }
 
     SuccessorCheck(SwitchoverContext context) {
         this.context = context;
@@ -48,7 +44,7 @@ final class SuccessorCheck {
      * Compares as much as this user may see.
      *
      * @param replicaCount how many replicas the next primary will have
-     * @throws SwitchoverException if applications could not log in or write at a successor, unless the caller accepts that. Its message
+     * @throws SwitchoverException if a successor would lock applications out or keep less data, unless the caller accepts that. Its message
      *     has commands that fix this
      */
     void check(NodeAddress primary, Collection<NodeAddress> successors, int replicaCount) {
@@ -56,7 +52,10 @@ final class SuccessorCheck {
         for (NodeAddress successor : successors) {
             NodeSetup candidate = fetchSetup(successor);
             checkUsers(current, candidate);
+            checkModules(current, candidate);
             checkWrites(current, candidate, replicaCount);
+            checkPersistence(current, candidate);
+            checkEviction(current, candidate);
             warnOfOtherDifferences(current, candidate);
         }
         if (context.acceptsDifferences()) {
@@ -80,7 +79,8 @@ final class SuccessorCheck {
             context.warn("Cannot compare the ACL users of " + node + ": " + e.getMessage());
         }
         try {
-            Equipment.SETTINGS.forEach(name -> settings.putAll(connection.executeForMap("CONFIG", "GET", name)));
+            Stream.concat(Equipment.SETTINGS.stream(), Stream.of("save"))
+                    .forEach(name -> settings.putAll(connection.executeForMap("CONFIG", "GET", name)));
         } catch (RedisCommandExecutionException e) {
             context.warn("Cannot compare the settings of " + node + ": " + e.getMessage());
         }
@@ -89,49 +89,49 @@ final class SuccessorCheck {
     }
 
     private void checkUsers(NodeSetup current, NodeSetup candidate) {
-        List<String> lockedOut = current.usersAndModules.usersLockedOutAt(candidate.usersAndModules);
-        if (lockedOut.isEmpty()) {
-            return;
-        }
-        Set<String> idle = new HashSet<>(lockedOut);
-        String usageNote = "the user is currently connected";
-        try {
-            idle.removeAll(connectedUsers(current.address));
-        } catch (RedisException e) {
-            idle.clear(); // any of them may be connected
-            usageNote = "the user may be connected (cannot list the connected users: " + e.getMessage() + ")";
-        }
-        for (String user : lockedOut) {
-            String message = "user " + user + " would be unable to authenticate to " + candidate.address
-                    + " with the credentials that work on " + current.address + " (ACL users are not replicated)";
-            if (idle.contains(user)) {
-                context.warn(message + ". No client is connected as this user, so this does not block the switchover."
-                        + " Run lockstep doctor for the command that copies the user");
-            } else {
-                String copyCommand = current.usersAndModules.copyUser(cli, user, current.address, candidate.address);
-                boolean hasQuote = current.usersAndModules.usersWithQuotes().contains(user);
-                objections.add(message + ", and " + usageNote
-                        + (hasQuote
-                                ? ". The user's ACL rules contain a quote character, so copy the user only to a"
-                                        + " server that uses an aclfile; any other server would fail to restart"
-                                        + " after CONFIG REWRITE"
-                                : ""));
-                fixCommands.add(hasQuote ? ShellText.decision(copyCommand) : copyCommand);
-            }
+        for (String user : current.usersAndModules.usersLockedOutAt(candidate.usersAndModules)) {
+            String copyCommand = current.usersAndModules.copyUser(cli, user, current.address, candidate.address);
+            boolean hasQuote = current.usersAndModules.usersWithQuotes().contains(user);
+            objections.add("user " + user + " would be unable to authenticate to " + candidate.address
+                    + " with the credentials that work on " + current.address + " (ACL users are not replicated)"
+                    + (hasQuote
+                            ? ". The user's ACL rules contain a quote character, so copy the user only to a"
+                                    + " server that uses an aclfile; any other server would fail to restart"
+                                    + " after CONFIG REWRITE"
+                            : ""));
+            fixCommands.add(hasQuote ? ShellText.decision(copyCommand) : copyCommand);
         }
     }
 
-    /** Asks every shard, since a client of a cluster may connect to a primary only when it needs one of its keys. */
-    private Set<String> connectedUsers(NodeAddress oldPrimary) {
-        Stream<NodeAddress> primaries = context.watcher().current().shards().stream()
-                .flatMap(shard -> Stream.ofNullable(shard.primary()))
-                .map(Node::address);
-        return Stream.concat(Stream.of(oldPrimary), primaries)
-                .distinct()
-                .flatMap(node -> USER.matcher(context.dataNode(node).execute("CLIENT", "LIST"))
-                        .results())
-                .map(match -> match.group(1))
-                .collect(Collectors.toSet());
+    private void checkModules(NodeSetup current, NodeSetup candidate) {
+        for (String module : current.usersAndModules.modulesMissingAt(candidate.usersAndModules)) {
+            objections.add("replica " + candidate.address + " lacks the module " + module
+                    + ", and so the keys and commands of that module");
+            fixCommands.add(ShellText.decision(cli.at(candidate.address, "MODULE LOAD PATH_OF_THE_MODULE")));
+        }
+    }
+
+    private void checkPersistence(NodeSetup current, NodeSetup candidate) {
+        if (!"no".equals(candidate.settings.get("appendonly"))) {
+            return;
+        }
+        String savePoints = current.settings.getOrDefault("save", "");
+        if ("yes".equals(current.settings.get("appendonly"))) {
+            objectToSetting(candidate, "would keep no append-only file", "appendonly yes");
+        } else if (!savePoints.isEmpty() && "".equals(candidate.settings.get("save"))) {
+            objectToSetting(candidate, "would save nothing to disk", "save '" + savePoints + "'");
+        }
+    }
+
+    private void checkEviction(NodeSetup current, NodeSetup candidate) {
+        if (!current.mayEvict() && candidate.mayEvict()) {
+            objectToSetting(candidate, "would evict keys when it is full", "maxmemory-policy noeviction");
+        }
+    }
+
+    private void objectToSetting(NodeSetup candidate, String consequence, String fix) {
+        objections.add("replica " + candidate.address + " " + consequence + ", unlike the current primary");
+        fixCommands.add(ShellText.decision(cli.at(candidate.address, "CONFIG SET " + fix)));
     }
 
     private void checkWrites(NodeSetup current, NodeSetup candidate, int replicaCount) {
@@ -161,9 +161,6 @@ final class SuccessorCheck {
 
     private void warnOfOtherDifferences(NodeSetup current, NodeSetup candidate) {
         List<String> differences = new ArrayList<>();
-        current.usersAndModules
-                .modulesMissingAt(candidate.usersAndModules)
-                .forEach(name -> differences.add("module " + name + " is not loaded"));
         current.usersAndModules
                 .usersWithOtherRightsAt(candidate.usersAndModules)
                 .forEach(user -> differences.add("user " + user + " has different permissions"));

@@ -4,6 +4,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Switchover;
 import dev.lockstep.topology.SwitchoverException;
+import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.InfoText;
@@ -108,6 +109,11 @@ public final class SwitchoverContext implements AutoCloseable {
     }
 
     private Switchover runForMode(@Nullable NodeAddress target) {
+        try {
+            watcher.requireOneDeployment();
+        } catch (TopologyException e) {
+            throw SwitchoverErrors.refused(String.valueOf(e.getMessage()));
+        }
         return switch (watcher.deployment().mode()) {
             case SENTINEL -> new SentinelSwitchover(this).run(target);
             case CLUSTER -> new ClusterSwitchover(this).run(target);
@@ -128,8 +134,8 @@ public final class SwitchoverContext implements AutoCloseable {
         return options.contains(Switchover.Option.ACCEPT_DIFFERENCES);
     }
 
-    boolean waitsForSentinels() {
-        return options.contains(Switchover.Option.WAIT_FOR_SENTINELS);
+    boolean has(Switchover.Option option) {
+        return options.contains(option);
     }
 
     /** Monotonic nanoseconds. */

@@ -18,8 +18,8 @@ class DeploymentSelectorTest {
     private static final long SEED_TIMEOUT_NANOS = 1_000;
 
     private final List<String> warnings = new ArrayList<>();
-    private final DeploymentSelector selector =
-            new DeploymentSelector(List.of(at("a"), at("b"), at("c")), SEED_TIMEOUT_NANOS, warnings::add);
+    private final DeploymentSelector selector = new DeploymentSelector(
+            WatcherPurpose.CLIENT, List.of(at("a"), at("b"), at("c")), SEED_TIMEOUT_NANOS, warnings::add);
     private Set<String> runIds = Set.of();
     private boolean allAnswer;
     private boolean allAttempted = true;
@@ -85,16 +85,22 @@ class DeploymentSelectorTest {
     }
 
     @Test
-    void a_tie_goes_to_the_first_seed_after_the_timeout() {
+    void a_tie_lasts_until_another_seed_answers() {
         allAttempted = false;
         switchesAt(theirs("c"), ours("b"));
         nowNanos += SEED_TIMEOUT_NANOS;
         switchesAt(theirs("c"), ours("b"));
 
-        assertThat(warnings)
-                .singleElement()
-                .asString()
-                .contains("at [c:1]", "uses the deployment listed first, at [b:1]");
+        assertThat(selector.isSettled()).isFalse();
+        assertThat(selector.rivals()).containsExactly(at("c"));
+
+        switchesAt(theirs("c"), ours("b"), ours("a"));
+        assertThat(selector.isSettled()).isTrue();
+
+        switchesAt(theirs("c"), ours("b"));
+        assertThat(selector.isSettled())
+                .as("a running process keeps its deployment")
+                .isTrue();
     }
 
     private static MemberList node(String host, String... ids) {

@@ -50,7 +50,7 @@ class TwoDeploymentsSequenceTest {
         Watcher mixed = watchers.get();
         Watcher undisturbed = watchers.get();
         List<Answer> answers = List.of();
-        while (answers.isEmpty()) {
+        while (2 * from(both.get(0), answers).size() == answers.size()) { // a start needs a majority
             answers = draw(both, random);
         }
         Servers first = answers.get(0).servers;
@@ -140,7 +140,7 @@ class TwoDeploymentsSequenceTest {
 
     /** Chains the decisions as the topology's thread does. */
     private abstract static class Watcher {
-        final DeploymentSelector selector = new DeploymentSelector(SEEDS, 0, warning -> {});
+        final DeploymentSelector selector = new DeploymentSelector(WatcherPurpose.CLIENT, SEEDS, 0, warning -> {});
 
         boolean select(List<MemberList> lists, long nowNanos) {
             boolean switched =
