@@ -10,7 +10,7 @@ public final class KeyNames {
     private static final int SHOWN_CHARACTERS = 4;
 
     /** Up to five short words in lower case, and a small number. */
-    private static final Pattern PLAIN = Pattern.compile("\\{?(?:[a-z]{1,12}+[:_.{}-]{0,2}+){0,5}\\d{0,4}");
+    private static final Pattern PLAIN = Pattern.compile("\\{?(?:[a-z]{1,12}[:_.{}-]{1,2}){0,4}[a-z]{0,12}\\d{0,4}");
 
     private KeyNames() {}
 

@@ -472,13 +472,13 @@ class RdbSplitterTest {
                 .set("before", "1")
                 .selectDb(7)
                 .octets(code)
-                .string("the\nkey'")
+                .string("k\ny'")
                 .string("value")
                 .end();
         assertThatThrownBy(() -> walk(splitter(snapshot)))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("snapshot at byte 21,")
-                .hasMessageContaining("'the\\x0akey\\x27' (database 7)")
+                .hasMessageContaining("'k\\x0ay\\x27' (database 7)")
                 .hasMessageContaining(reported)
                 .hasMessageNotContaining("value'");
     }
