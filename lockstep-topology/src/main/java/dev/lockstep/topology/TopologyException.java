@@ -25,7 +25,9 @@ public final class TopologyException extends RedisException implements Message.C
         /** One side speaks TLS and the other does not, or a certificate is not trusted. */
         TLS,
         /** Servers answer, but none is a verified primary at the moment. */
-        NO_PRIMARY
+        NO_PRIMARY,
+        /** The addresses lead to more than one deployment. */
+        AMBIGUOUS
     }
 
     private final Kind kind;

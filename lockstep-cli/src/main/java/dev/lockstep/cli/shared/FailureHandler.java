@@ -221,6 +221,7 @@ public final class FailureHandler
 
     @Override
     public int getExitCode(Throwable failure) {
-        return (failure instanceof TopologyException ? ExitCode.CANNOT_CONNECT : ExitCode.FAILURE).code();
+        boolean cannotConnect = failure instanceof TopologyException e && e.kind() != TopologyException.Kind.AMBIGUOUS;
+        return (cannotConnect ? ExitCode.CANNOT_CONNECT : ExitCode.FAILURE).code();
     }
 }

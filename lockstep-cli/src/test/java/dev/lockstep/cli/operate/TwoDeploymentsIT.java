@@ -45,7 +45,7 @@ class TwoDeploymentsIT {
                                 Run.of("backup", "--from", uri, "--dir", temp + "/other", "--once"),
                                 Run.of("switchover", uri)))
                         .allSatisfy(run -> {
-                            assertThat(run.code()).as(run.err()).isNotZero();
+                            assertThat(run.code()).as(run.err()).isOne();
                             assertThat(run.err()).contains("more than one deployment", stray);
                         });
                 assertThat(Run.of("status", uri).out()).contains(stray, "ERROR");

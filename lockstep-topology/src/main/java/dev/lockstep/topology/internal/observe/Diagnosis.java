@@ -105,7 +105,7 @@ public record Diagnosis(
                 .filter(seed -> !strays.contains(seed))
                 .toList();
         return new TopologyException(
-                Kind.WRONG_SERVER,
+                Kind.AMBIGUOUS,
                 Set.of(),
                 Message.of("topology.discovery.ambiguous", deployment, strays.toString(), others.toString()));
     }
@@ -230,7 +230,7 @@ public record Diagnosis(
             case SENTINEL_AUTHENTICATION -> 0;
             case AUTHENTICATION -> 1;
             case UNKNOWN_NAME -> 2;
-            case WRONG_SERVER -> 3;
+            case WRONG_SERVER, AMBIGUOUS -> 3;
             case TLS -> 4;
             case NO_PRIMARY -> 5;
             case UNREACHABLE -> 6;
