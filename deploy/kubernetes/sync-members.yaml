@@ -1,5 +1,5 @@
 # A copy of a cluster that three members share, in place of sync.yaml. It needs the same secret, and Kubernetes 1.28 or later.
-# After `lockstep cut-over` each pod ends with 0, and is restarted. It then refuses the target and ends with 1, until you delete the set.
+# After `lockstep cut-over` each pod ends with 0, and is restarted. It then refuses the target and is not ready, until you delete the set.
 apiVersion: v1
 kind: ConfigMap
 metadata:

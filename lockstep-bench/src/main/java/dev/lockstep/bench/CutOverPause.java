@@ -1,5 +1,6 @@
 package dev.lockstep.bench;
 
+import dev.lockstep.sync.CutOverOrder;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Proof;
@@ -128,7 +129,8 @@ public final class CutOverPause {
             return result.paused().toNanos() / 1e6;
         } finally {
             stopped.set(true);
-            source.primary().command("CLIENT", "UNPAUSE");
+ CutOverOrder.reopenSource(from, System.err::println);
+ source.primary().command("CLIENT", "UNPAUSE");
             load.join();
             Servers.deleteRecursively(spool);
         }

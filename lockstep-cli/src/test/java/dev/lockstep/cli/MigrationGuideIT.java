@@ -203,7 +203,10 @@ class MigrationGuideIT {
             copy.awaitLive();
             Run verify = Run.of(words(steps.get(2), from, to));
             assertThat(verify.code()).as(verify.toString()).isZero();
-            long written = cutOver(words(steps.get(3), from, to), old.primary(0), asks);
+            boolean staysOpen = dryRun.out().contains("--leave-source-open");
+            assertThat(staysOpen).as("behind a service's endpoint").isEqualTo(!way.equals(AS_REPLICA));
+            String order = steps.get(3) + (staysOpen ? " --leave-source-open" : "");
+            long written = cutOver(words(order, from, to), old.primary(0), asks);
             assertThat(copy.end()).as(copy.toString()).isZero();
             assertThat(fresh.primary(0).command("LLEN", "{1bz}jobs")).isEqualTo(written);
         }

@@ -77,7 +77,7 @@ class StandbyGuideIT {
             String report = run(steps.get(1), 0).out();
             assertThat(report).contains("Slots 0-8191: the target has every write before", "Point the application");
             promotedAt = report.replaceFirst("(?s).*was promoted at (\\S+Z).*", "$1");
-            assertThat(copy.end()).as(copy.toString()).isOne();
+            await().atMost(BOUND).until(() -> copy.hasSaid("the target was promoted"));
         }
         assertThat((Long) b.primary(0).command("TTL", CART)).isBetween(1L, 900L);
     }
@@ -86,7 +86,9 @@ class StandbyGuideIT {
         a.dataNodes().forEach(LocalServer::restart);
         asMover(a, SOURCE); // these servers do not keep their users
         await().atMost(BOUND).ignoreExceptions().until(() -> a.primary(0).command("SET", LOST, "1"), "OK"::equals);
-        assertThat(run(commandsUnder("Keep a standby").get(0), 1).err()).contains("--overwrite-cut-over " + promotedAt);
+        try (Running restarted = new Running(commandsUnder("Keep a standby").get(0))) {
+            await().atMost(BOUND).until(() -> restarted.hasSaid("--overwrite-cut-over " + promotedAt));
+        }
 
         onEveryNode(a, "ACL SETUSER app on >app ~* +@all");
         linesUnder("Keep applications away from A", "((?:ACL|CLIENT) .+)").forEach(line -> onEveryNode(a, line));
@@ -112,7 +114,7 @@ class StandbyGuideIT {
         assertThat(a.primary(0).command("GET", LOST)).isNull();
 
         a.primary(0).command("SET", CART, "of A again");
-        onEveryNode(b, "CLIENT UNPAUSE");
+        assertThatThrownBy(() -> b.primary(0).command("SET", LOST, "1")).hasMessageContaining("NOREPLICAS");
         makeSource(a, b);
         try (Running copy = new Running(steps.get(2))) {
             awaitEqual(copy);

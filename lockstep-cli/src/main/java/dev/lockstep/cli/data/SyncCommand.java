@@ -405,7 +405,7 @@ public final class SyncCommand implements Callable<Integer> {
                     if (!isService() || !SyncService.needsOperator(e)) {
                         throw e;
                     }
-                    service.awaitOperator(e);
+                    service.awaitOperator(e, log);
                 }
             }
         }

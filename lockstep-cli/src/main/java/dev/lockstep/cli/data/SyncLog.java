@@ -48,6 +48,14 @@ final class SyncLog implements SyncListener, CutOverListener {
         userMessages.accept(text);
     }
 
+    void error(String text) {
+        if (logEnabled) {
+            LOG.error("{}", text);
+        } else {
+            userMessages.accept(text);
+        }
+    }
+
     void info(String text) {
         if (logEnabled) {
             LOG.info("{}", text);

@@ -3,8 +3,6 @@ package dev.lockstep.cli.data;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.topology.Message;
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncMeters;
@@ -27,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 final class SyncService implements AutoCloseable {
     private static final SyncProgress NOT_STARTED = new SyncProgress(Duration.ZERO, List.of());
 
-    private static final Logger LOG = LoggerFactory.getLogger(SyncService.class);
+    
     private static final Duration RETRY_INTERVAL = Duration.ofSeconds(30);
 
     private final SyncRateTracker rates;
@@ -60,7 +58,7 @@ final class SyncService implements AutoCloseable {
     static boolean needsOperator(RuntimeException failure) {
         return switch (failure) {
             case SyncException e -> !e.serverWasNotReady() && !Thread.currentThread().isInterrupted();
-            case TopologyException e -> e.kind() == TopologyException.Kind.WRONG_SERVER;
+            case TopologyException e -> e.kind() == TopologyException.Kind.AMBIGUOUS;
             default -> false;
         };
     }
@@ -69,16 +67,15 @@ final class SyncService implements AutoCloseable {
      * Reports the copy as hindered, and returns when a refused start should be tried again. A copy that has failed later waits for a
      * restart, since each attempt could cost the source a snapshot.
      */
-    void awaitOperator(RuntimeException failure) throws InterruptedException {
+    void awaitOperator(RuntimeException failure, SyncLog log) throws InterruptedException {
         boolean hasRun = sync != null;
         Message reason = Message.from(failure);
-        if (!reason.equals(stopReason)) {
-            LOG.error("{}", reason);
-            LOG.error("Nothing is being copied. This process stays up and not ready{}", hasRun
-                    ? " until you restart it"
-                    : ", and tries again every " + RETRY_INTERVAL.toSeconds() + " s");
-        }
+        boolean isNew = !reason.equals(stopReason);
         stopReason = reason;
+        if (isNew) {
+            log.error(reason + ". Nothing is being copied. This process stays up and not ready"
+                    + (hasRun ? " until you restart it" : ", and tries again every " + RETRY_INTERVAL.toSeconds() + " s"));
+        }
         sync = null;
         Thread.sleep(hasRun ? Long.MAX_VALUE : RETRY_INTERVAL.toMillis());
     }

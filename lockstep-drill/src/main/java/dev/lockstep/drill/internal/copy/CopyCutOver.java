@@ -6,6 +6,7 @@ import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.CutOverOrder;
 import dev.lockstep.sync.OrderedCutOver;
@@ -68,8 +69,9 @@ final class CopyCutOver {
      * Resumes the paused writer, and cuts over. Afterwards nobody writes to the source, whether the cut-over is done or not.
      *
      * @param sourcePauses whether the source allows CLIENT PAUSE
+     * @param sourceCloses whether it allows CONFIG SET, by which the cut-over closes it to writes
      */
-    CopyResult.CutOver run(boolean sourcePauses, DrillListener listener) throws InterruptedException {
+    CopyResult.CutOver run(boolean sourcePauses, boolean sourceCloses, DrillListener listener) throws InterruptedException {
         for (LocalServer sentinel : source.side().deployment().sentinels()) {
             // A paused primary does not answer its Sentinels, so keep them from starting a failover.
             sentinel.command("SENTINEL", "SET", PRIMARY_NAME, "down-after-milliseconds", "" + SOURCE_PAUSE.toMillis());
@@ -78,7 +80,7 @@ final class CopyCutOver {
         // Disable automatic restarts, because each copier must exit after the cut-over.
         List<CompletableFuture<Copier.Exit>> exits = copiers.startFinalRuns();
         long startNanos = nowNanos();
-        OrderedCutOver result = requestCutOver(listener);
+        OrderedCutOver result = requestCutOver(sourceCloses, listener);
         long endNanos = nowNanos();
         boolean done = result != null && result.cutOver().done();
         Duration downtime = Duration.ZERO;
@@ -99,6 +101,9 @@ final class CopyCutOver {
             TimeUnit.MILLISECONDS.sleep(LINGER_MILLIS);
             violations.addAll(checkExits(exits, exit -> exit.code() == CopierMain.EXIT_CUT_OVER, "the sync process"));
             disconnectWriterAndUnpause();
+            if (sourceCloses) {
+                checkClosedAndReopen();
+            }
             // Start the copiers again; checkRestartRefused() verifies that they refuse to copy.
             restartedExits = copiers.startFinalRuns();
         } else {
@@ -125,11 +130,11 @@ final class CopyCutOver {
     }
 
     /** Requests the cut-over, with the same network latency to the target as the copier. Returns null if the request fails or times out. */
-    private @Nullable OrderedCutOver requestCutOver(DrillListener listener) throws InterruptedException {
+    private @Nullable OrderedCutOver requestCutOver(boolean sourceCloses, DrillListener listener) throws InterruptedException {
         long startNanos = nowNanos();
         // A CutOverOrder is a cut-over request to the running copiers. hold() sets how long the source stays paused.
         CutOverOrder request = CutOverOrder.to(Deployment.parse(target.uri()))
-                .hold(SOURCE_PAUSE)
+                .hold(SOURCE_PAUSE).leaveSourceOpen(!sourceCloses)
                 .listener(new CutOverListener() {
                     @Override
                     public void step(String line) {
@@ -191,6 +196,20 @@ final class CopyCutOver {
             primary.command("CLIENT", "KILL", "TYPE", "normal");
             primary.command("CLIENT", "UNPAUSE");
         }
+    }
+
+    private void checkClosedAndReopen() throws InterruptedException {
+        for (LocalServer primary : source.side().deployment().primaries()) {
+            try {
+                primary.command("SWAPDB", "0", "0"); // a write that changes nothing, and needs no slot
+                violations.add("source node " + primary.name() + " accepts writes after the cut-over");
+            } catch (LocalRedisException e) {
+                if (!String.valueOf(e.getMessage()).contains("NOREPLICAS")) {
+                    violations.add("source node " + primary.name() + " is not closed after the cut-over: " + e.getMessage());
+                }
+            }
+        }
+        CutOverOrder.reopenSource(Deployment.parse(source.side().uri()), warning -> {});
     }
 
     /**

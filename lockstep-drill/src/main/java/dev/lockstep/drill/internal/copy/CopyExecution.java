@@ -353,7 +353,7 @@ public final class CopyExecution implements AutoCloseable {
         injector.lagFaults().findings().forEach(verifier::add);
         listener.onPhase("cutting over");
         CopyCutOver cutOver = new CopyCutOver(source, target, copiers, waiter, verifier);
-        CopyResult.CutOver cutOverResult = cutOver.run(plan.sourceAllowsPause(), listener);
+        CopyResult.CutOver cutOverResult = cutOver.run(plan.sourceAllowsPause(), plan.restrictions() == null, listener);
         beforeVerification.accept(target);
         listener.onPhase("comparing keys by type");
         // Three independent checks follow: a direct comparison, the writer's ledger of acknowledged writes, and

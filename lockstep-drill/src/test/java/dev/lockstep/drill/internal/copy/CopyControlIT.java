@@ -14,7 +14,6 @@ import dev.lockstep.drill.DrillFixtures;
 import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.Existing;
 import io.lettuce.core.cluster.SlotHash;
 import java.io.IOException;
 import java.time.Duration;
@@ -131,7 +130,7 @@ class CopyControlIT {
         private Emptying() {}
 
         public static void main(String... none) throws IOException, InterruptedException {
-            CopierMain.copy(settings -> settings.existing(Existing.REPLACE).acceptLoss(Instant.MAX));
+            CopierMain.copy(settings -> settings.acceptLoss(Instant.MAX));
         }
     }
 

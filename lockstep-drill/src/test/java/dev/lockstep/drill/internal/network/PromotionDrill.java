@@ -85,12 +85,13 @@ final class PromotionDrill {
             Network.run("kill -" + name + " " + process.pid());
         }
 
-        void expectExit(String what, int code) throws InterruptedException {
+        /** A service stays up when it stops copying. This ends it. */
+        void expectStop(String what) throws InterruptedException {
+            Network.WAITER.await(
+                    () -> output().contains("stays up and not ready"), Duration.ofSeconds(EXIT_LIMIT_SECONDS), what + " stops copying");
+            require(process.isAlive(), what + " has exited; see the log of " + host);
+            signal("TERM");
             require(process.waitFor(EXIT_LIMIT_SECONDS, SECONDS), what + " still runs; see the log of " + host);
-            require(
-                    process.exitValue() == code,
-                    what + " has exited with " + process.exitValue() + " instead of " + code + "; see the log of "
-                            + host);
         }
     }
 
@@ -169,7 +170,7 @@ final class PromotionDrill {
         Map<?, ?> result = promote();
         checkTarget(writers, state, result, lossMillis);
         if (state == SyncState.ALIVE) {
-            sync.expectExit("the living sync", 1);
+            sync.expectStop("the living sync");
         }
 
         writeAsApplication(writers);
@@ -184,12 +185,12 @@ final class PromotionDrill {
         }
         if (state == SyncState.FROZEN) {
             sync.signal("CONT");
-            sync.expectExit("the woken sync", 1);
+            sync.expectStop("the woken sync");
             requireUntouched("the woken sync", keys, writes);
         }
         String what = "the restarted sync";
         Run restarted = startSync(syncHost);
-        restarted.expectExit(what, 1);
+        restarted.expectStop(what);
         require(restarted.output().contains("--overwrite-cut-over"), what + " says: " + restarted.output());
         requireUntouched(what, keys, writes);
     }

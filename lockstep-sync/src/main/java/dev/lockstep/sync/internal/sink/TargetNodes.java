@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.sink;
 
-import static org.awaitility.Awaitility.await;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
