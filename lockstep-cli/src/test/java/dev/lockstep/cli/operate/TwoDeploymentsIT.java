@@ -7,6 +7,8 @@ import dev.lockstep.cli.Run;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.proxy.Proxy;
+import dev.lockstep.proxy.ProxySettings;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import java.nio.file.Path;
@@ -51,6 +53,11 @@ class TwoDeploymentsIT {
                 assertThat(Run.of("status", uri).out()).contains(stray, "ERROR");
             }
             assertThatThrownBy(() -> Lockstep.connect(tied).close()).hasMessageContaining("more than one deployment");
+            if (!isCluster) {
+                assertThatThrownBy(() -> Proxy.start(new ProxySettings(Deployment.parse(tied)).bind("127.0.0.1", 0))
+                                .close())
+                        .hasMessageContaining("more than one deployment");
+            }
             assertThat(theirs.primary().command("GET", "order")).isEqualTo("theirs");
 
             try (Lockstep client = Lockstep.connect(outvoted)) {
