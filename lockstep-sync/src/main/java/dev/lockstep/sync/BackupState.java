@@ -87,7 +87,7 @@ public record BackupState(
                         "sync.source.address-moved",
                         "sync.source.two-primaries",
                         "sync.stale.replaced",
-"sync.stale.sync-stopped",
+                        "sync.stale.sync-stopped",
                         "sync.stale.sync-stopped-with",
                         "sync.stale.unreadable"));
     }

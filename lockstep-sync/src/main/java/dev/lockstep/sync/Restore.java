@@ -102,11 +102,11 @@ public final class Restore {
         }
 
         /** As {@link #latest}, but also after a loss and from a stale backup, as for a cache that is flushed on purpose. */
-public Restore latestDespiteLoss() {
-return choose(MomentSelector::latestDespiteLoss);
-}
+        public Restore latestDespiteLoss() {
+            return choose(MomentSelector::latestDespiteLoss);
+        }
 
-/** As {@link Restore#at}. */
+        /** As {@link Restore#at}. */
         public Restore at(Instant time) {
             return choose(selector -> selector.at(time, occurrence));
         }

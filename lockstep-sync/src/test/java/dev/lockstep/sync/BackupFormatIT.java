@@ -79,7 +79,8 @@ class BackupFormatIT {
             assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
                     .isEqualTo(List.of("in the snapshot", "before the moment"));
 
-            Restore.from(stored).latestDespiteLoss()
+            Restore.from(stored)
+                    .latestDespiteLoss()
                     .to(uri)
                     .with(settings -> settings.existing(Existing.WIPE))
                     .run();
@@ -106,7 +107,8 @@ class BackupFormatIT {
     @ValueSource(strings = {"df8f11e3", "9335e109", "fc2eb8cb"})
     void thatOfALaterReleaseIsContinued(String release, @TempDir Path copy) throws Exception {
         MadeBackup.copy(Path.of("src/test/resources/stored", release, "backup"), copy);
-        try (MadeBackup made = new MadeBackup(copy, Restore.from(copy).latestDespiteLoss().time().plusSeconds(100))) {
+        try (MadeBackup made = new MadeBackup(
+                copy, Restore.from(copy).latestDespiteLoss().time().plusSeconds(100))) {
             made.shard(0).resume().write("RPUSH", "list", "continued");
             made.moment();
             made.stop();
@@ -114,7 +116,10 @@ class BackupFormatIT {
 
         assertThat(FileCheck.of(copy, LoadListener.NONE).damage()).isEmpty();
         try (LocalDeployment target = LocalRedis.standalone().start()) {
-            Restore.from(copy).latestDespiteLoss().to(Deployment.parse(Copies.slow(target.uri()))).run();
+            Restore.from(copy)
+                    .latestDespiteLoss()
+                    .to(Deployment.parse(Copies.slow(target.uri())))
+                    .run();
             assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
                     .isEqualTo(List.of("in the snapshot", "before the moment", "after it", "continued"));
         }

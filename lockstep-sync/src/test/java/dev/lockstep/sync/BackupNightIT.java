@@ -3,11 +3,10 @@ package dev.lockstep.sync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.archive.BackupFolder;
-import java.util.ArrayList;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MadeBackup;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.Deployment;
@@ -17,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
@@ -212,14 +212,14 @@ class BackupNightIT {
 
             giver.command("SET", "lockstep:load:{b}:nosuch:1", "left over");
             List<String> warnings = new ArrayList<>();
-Load misspelt = load.with(settings -> settings.include("nosuch:*")).listener(new LoadListener() {
-@Override
-public void warning(String text) {
-warnings.add(text);
-}
-});
-assertThatThrownBy(misspelt::check).hasMessageContaining("No key in the files matches");
-assertThat(warnings).anyMatch(text -> text.contains("An interrupted restore or file import"));
+            Load misspelt = load.with(settings -> settings.include("nosuch:*")).listener(new LoadListener() {
+                @Override
+                public void warning(String text) {
+                    warnings.add(text);
+                }
+            });
+            assertThatThrownBy(misspelt::check).hasMessageContaining("No key in the files matches");
+            assertThat(warnings).anyMatch(text -> text.contains("An interrupted restore or file import"));
         }
     }
 
@@ -357,14 +357,15 @@ assertThat(warnings).anyMatch(text -> text.contains("An interrupted restore or f
                 try {
                     Awaitility.await().atMost(RunningBackup.BOUND).until(() -> {
                         source.primary().command("INCR", "count");
-                        return  BackupState.find(dir).isPresent() && BackupFolder.open(dir).runs().size() > 5;
-});
-assertThat(running.warnings).anyMatch(text -> text.contains("is blocking the upload"));
-} finally {
-Files.delete(hangs);
-}
-Path first = BackupFolder.open(dir).runs().get(0).folder();
-Awaitility.await().atMost(RunningBackup.BOUND).until(() -> Files.notExists(first));
+                        return BackupState.find(dir).isPresent()
+                                && BackupFolder.open(dir).runs().size() > 5;
+                    });
+                    assertThat(running.warnings).anyMatch(text -> text.contains("is blocking the upload"));
+                } finally {
+                    Files.delete(hangs);
+                }
+                Path first = BackupFolder.open(dir).runs().get(0).folder();
+                Awaitility.await().atMost(RunningBackup.BOUND).until(() -> Files.notExists(first));
             }
         }
     }

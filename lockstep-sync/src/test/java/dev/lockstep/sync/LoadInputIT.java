@@ -122,10 +122,10 @@ class LoadInputIT {
 
         Load load = load(target, file("appendonly.aof", bytes.toByteArray()));
 
-assertThatThrownBy(load::run).hasMessageContainingAll("--in-place", "The target is unchanged");
-load.inPlace(true).run();
+        assertThatThrownBy(load::run).hasMessageContainingAll("--in-place", "The target is unchanged");
+        load.inPlace(true).run();
 
-assertThat(server.command("MGET", "a", "n")).isEqualTo(List.of("a", "2"));
+        assertThat(server.command("MGET", "a", "n")).isEqualTo(List.of("a", "2"));
     }
 
     @Test
@@ -139,9 +139,10 @@ assertThat(server.command("MGET", "a", "n")).isEqualTo(List.of("a", "2"));
         bytes.write(commands("MOVE n 0"));
         server.command("CONFIG", "RESETSTAT");
 
-        LoadResult result = load(target, file("a.aof", bytes.toByteArray())).inPlace(true).run();
+        LoadResult result =
+                load(target, file("a.aof", bytes.toByteArray())).inPlace(true).run();
 
-assertThat(server.command("GET", "n")).isEqualTo("" + scripts);
+        assertThat(server.command("GET", "n")).isEqualTo("" + scripts);
         assertThat(result.warnings())
                 .anyMatch(text -> text.contains("A script from the AOF failed") && text.contains("late"));
         assertThat(new InfoText(String.valueOf(server.command("INFO", "stats"))).number("total_reads_processed", 0))

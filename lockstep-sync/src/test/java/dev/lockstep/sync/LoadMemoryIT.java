@@ -161,13 +161,13 @@ class LoadMemoryIT {
 
     @Test
     void aDoubtIsARefusalOnRequest() throws Exception {
-Load load = loadOf(Existing.WIPE, repeated(10_000, "SET page:# $"));
-load.run();
-limit(used());
-server.command("FLUSHALL");
+        Load load = loadOf(Existing.WIPE, repeated(10_000, "SET page:# $"));
+        load.run();
+        limit(used());
+        server.command("FLUSHALL");
 
-assertThat(load.check().warnings()).anyMatch(warning -> warning.contains("may need"));
-assertThatThrownBy(load.requireFit(true)::run).hasMessageContainingAll("may need", "--no-require-fit");
+        assertThat(load.check().warnings()).anyMatch(warning -> warning.contains("may need"));
+        assertThatThrownBy(load.requireFit(true)::run).hasMessageContainingAll("may need", "--no-require-fit");
 
         limit(32 << 20);
         load.requireFit(true).run();
@@ -392,7 +392,10 @@ assertThatThrownBy(load.requireFit(true)::run).hasMessageContainingAll("may need
 
         assertThatThrownBy(tooLarge.requireFit(false).with(settings -> settings.include("cart:*"))::run)
                 .hasMessageContaining("The target is unchanged");
-        assertThat(fitting.requireFit(false).with(settings -> settings.include("cart:*")).run().targetKeys())
+        assertThat(fitting.requireFit(false)
+                        .with(settings -> settings.include("cart:*"))
+                        .run()
+                        .targetKeys())
                 .isEqualTo(3_002);
     }
 

@@ -88,8 +88,9 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--release",
             paramLabel = "NAME",
-            description = "Acknowledge the data loss after this restore point, and exit. The restore point is then no longer exempt"
-+ " from --keep, and restore no longer needs --until because of that loss.",
+            description =
+                    "Acknowledge the data loss after this restore point, and exit. The restore point is then no longer exempt"
+                            + " from --keep, and restore no longer needs --until because of that loss.",
             order = 6)
     private @Nullable String momentToRelease;
 

@@ -25,14 +25,20 @@ final class LoadTargetOptions {
     private boolean ignoreTargetMemory;
 
     @Option(
-            names = "--require-fit", negatable = true,
-description = "Refuse to load if the data might exceed the target's maxmemory. Default: refuse if the load deletes keys"
-+ " first, otherwise warn.", order = 13)
-private @Nullable Boolean requireFit;
+            names = "--require-fit",
+            negatable = true,
+            description =
+                    "Refuse to load if the data might exceed the target's maxmemory. Default: refuse if the load deletes keys"
+                            + " first, otherwise warn.",
+            order = 13)
+    private @Nullable Boolean requireFit;
 
-@Option(names = "--in-place", description = "Replay commands under the keys' own names. This needs less time and memory, but the target's"
-+ " clients see old data. Default: build keys under temporary names.", order = 13)
-private boolean inPlace;
+    @Option(
+            names = "--in-place",
+            description = "Replay commands under the keys' own names. This needs less time and memory, but the target's"
+                    + " clients see old data. Default: build keys under temporary names.",
+            order = 13)
+    private boolean inPlace;
 
     @Option(
             names = "--kept-keys",
@@ -51,9 +57,9 @@ private boolean inPlace;
             CommonOptions common)
             throws InterruptedException {
         if (inPlace && keepExisting) {
-throw common.usageError("--in-place cannot be used with --existing keep");
-}
-if (Boolean.TRUE.equals(requireFit) && ignoreTargetMemory) {
+            throw common.usageError("--in-place cannot be used with --existing keep");
+        }
+        if (Boolean.TRUE.equals(requireFit) && ignoreTargetMemory) {
             throw common.usageError("--require-fit cannot be used with --ignore-target-memory");
         }
         Path path = keptKeysFile;
@@ -64,9 +70,11 @@ if (Boolean.TRUE.equals(requireFit) && ignoreTargetMemory) {
             if (file != null) {
                 progress.onKept(file::add);
             }
-            Load configured = (requireFit == null ? load : load.requireFit(requireFit)).allowEviction(allowEviction)
+            Load configured = (requireFit == null ? load : load.requireFit(requireFit))
+                    .allowEviction(allowEviction)
                     .ignoreTargetMemory(ignoreTargetMemory)
-                    .inPlace(inPlace).listener(progress);
+                    .inPlace(inPlace)
+                    .listener(progress);
             return LoadFacts.of(dryRun ? configured.check() : configured.run(), target, dryRun, progress);
         }
     }

@@ -62,7 +62,7 @@ public final class RestoreCommand implements Callable<Integer> {
             "--allow-eviction",
             "--ignore-target-memory",
             "--require-fit",
-"--in-place",
+            "--in-place",
             "--kept-keys",
             "--dry-run");
 
@@ -89,7 +89,7 @@ public final class RestoreCommand implements Callable<Integer> {
             description = "The point in time to restore: a timestamp with a time zone such as"
                     + " 2026-12-22T14:30:00Z, a Unix timestamp, a phrase such as '10 minutes ago', or the"
                     + " name of a restore point, or 'latest'. Default: the latest, unless the source has lost keys or the backup"
-+ " is stale.",
+                    + " is stale.",
             converter = RestorePointArgument.Converter.class,
             order = 0)
     private RestorePointArgument until = RestorePointArgument.NONE;

@@ -30,9 +30,9 @@ record RestorePointArgument(
             return choice.at(time);
         }
         if (name == null) {
-return choice.latest();
-}
-return meansLatest(name, folder) ? choice.latestDespiteLoss() : choice.named(name);
+            return choice.latest();
+        }
+        return meansLatest(name, folder) ? choice.latestDespiteLoss() : choice.named(name);
     }
 
     /** "latest" and "now" both mean the latest moment, unless the backup has a moment with that name. */

@@ -245,7 +245,7 @@ class BackupCampaignIT {
                         .config("appendonly", "no")
                         .start()) {
             for (LocalDeployment target : List.of(one, two)) {
-                assertThat(restore(target).code()).isZero();
+                assertThat(restore(target, "--until", "latest").code()).isZero();
                 assertThat(WriteHistory.read(target).equals(atTheEnd))
                         .as("whether the end is equal")
                         .isTrue();

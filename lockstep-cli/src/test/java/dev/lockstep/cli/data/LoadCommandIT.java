@@ -52,28 +52,30 @@ class LoadCommandIT {
     }
 
     @Test
-void theNeedToFitHasThreeSettings() throws IOException {
-Path file = Files.writeString(folder.resolve("a.aof"), SET.formatted("a"));
-try (LocalDeployment target = LocalRedis.standalone().start()) {
-String load = "sync --from=file:" + file + " --to=" + target.uri() + "?connectTimeout=5000ms --existing=wipe --dry-run";
-long startup = Long.parseLong(String.valueOf(target.primary().command("INFO", "memory")).replaceAll("(?s).*used_memory_startup:(\\d+).*", "$1"));
-target.primary().command("CONFIG", "SET", "maxmemory", "" + (startup + (1 << 20)));
+    void theNeedToFitHasThreeSettings() throws IOException {
+        Path file = Files.writeString(folder.resolve("a.aof"), SET.formatted("a"));
+        try (LocalDeployment target = LocalRedis.standalone().start()) {
+            String load = "sync --from=file:" + file + " --to=" + target.uri()
+                    + "?connectTimeout=5000ms --existing=wipe --dry-run";
+            long startup = Long.parseLong(String.valueOf(target.primary().command("INFO", "memory"))
+                    .replaceAll("(?s).*used_memory_startup:(\\d+).*", "$1"));
+            target.primary().command("CONFIG", "SET", "maxmemory", "" + (startup + (1 << 20)));
 
-assertThat(Run.of(load.split(" ")).code()).isZero();
-assertThat(Run.of((load + " --require-fit").split(" ")).code()).isEqualTo(1);
-target.primary().command("SET", "old", "1");
-assertThat(Run.of(load.split(" ")).err()).contains("--no-require-fit");
-assertThat(Run.of((load + " --no-require-fit").split(" ")).code()).isZero();
-}
-}
+            assertThat(Run.of(load.split(" ")).code()).isZero();
+            assertThat(Run.of((load + " --require-fit").split(" ")).code()).isEqualTo(1);
+            target.primary().command("SET", "old", "1");
+            assertThat(Run.of(load.split(" ")).err()).contains("--no-require-fit");
+            assertThat(Run.of((load + " --no-require-fit").split(" ")).code()).isZero();
+        }
+    }
 
-@ParameterizedTest
+    @ParameterizedTest
     @CsvSource({
         "sync --from dump.rdb, use file:PATH",
         "sync --from file:, the path is empty",
         "sync --from file:a --cut-over, --cut-over cannot be used with --from file:PATH",
         "sync --from file:a --in-place --existing keep, --in-place cannot be used with --existing keep",
-"sync --from file:a --copy-name a, --copy-name is not supported",
+        "sync --from file:a --copy-name a, --copy-name is not supported",
         "sync --from redis://127.0.0.1:1 --salvage, --salvage requires --from file:PATH",
         "verify --from file:a, expected a deployment"
     })

@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.apply;
 
-import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.command.CommandAdapter;
 import dev.lockstep.sync.internal.command.CommandEffect;
 import dev.lockstep.sync.internal.command.CommandFilter;
@@ -20,6 +19,7 @@ import dev.lockstep.sync.internal.failure.StreamStopsException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.sink.ExpiryGrace;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
 import dev.lockstep.topology.Message;

@@ -1,11 +1,11 @@
 package dev.lockstep.sync.internal.apply;
 
-import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.rdb.ConvertedValue;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.FieldGrace;
@@ -187,8 +187,8 @@ public final class SnapshotInspector {
     /** Adds the key's name to an error. Snapshot damage stays the direct cause, since a new snapshot may fix it. */
     static OperatorNeededException errorForKey(int database, byte[] key, OperatorNeededException cause) {
         return new OperatorNeededException(
-                "The key '" + KeyText.abbreviate(Staging.finalNameOf(key)) + "' (database " + database + ") cannot be copied: "
-                        + cause.getMessage(),
+                "The key '" + KeyText.abbreviate(Staging.finalNameOf(key)) + "' (database " + database
+                        + ") cannot be copied: " + cause.getMessage(),
                 cause.getCause() instanceof RdbDamageException damage ? damage : cause);
     }
 

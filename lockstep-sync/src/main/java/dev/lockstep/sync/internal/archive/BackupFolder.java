@@ -253,11 +253,14 @@ public final class BackupFolder {
     }
 
     /** The size of the snapshots that the latest restorable periodic moment needs, uncompressed. */
-public long latestSnapshotBytes() {
-return timeline.lastPeriodic().stream().flatMap(segment -> segment.runs().stream()).mapToLong(run -> run.bytesUpTo(run.startOffset())).sum();
-}
+    public long latestSnapshotBytes() {
+        return timeline.lastPeriodic().stream()
+                .flatMap(segment -> segment.runs().stream())
+                .mapToLong(run -> run.bytesUpTo(run.startOffset()))
+                .sum();
+    }
 
-/** Whether a moment has this name, restorable or not. */
+    /** Whether a moment has this name, restorable or not. */
     public boolean hasMomentNamed(String name) {
         return metadata.namedMomentFiles.stream().anyMatch(file -> file.name().equals(name));
     }

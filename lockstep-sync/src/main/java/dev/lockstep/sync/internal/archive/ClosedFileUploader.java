@@ -1,7 +1,5 @@
 package dev.lockstep.sync.internal.archive;
 
-import java.time.Instant;
-import java.util.Objects;
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.topology.Message;
 import java.io.IOException;
@@ -13,10 +11,12 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Clock;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -147,11 +147,11 @@ public final class ClosedFileUploader {
     }
 
     /** The time up to which no file still waits for its upload. */
-public Instant uploadedUntil() {
-return command.isEmpty() ? Instant.MAX : Objects.requireNonNullElse(status.restorableUntil(), Instant.EPOCH);
-}
+    public Instant uploadedUntil() {
+        return command.isEmpty() ? Instant.MAX : Objects.requireNonNullElse(status.restorableUntil(), Instant.EPOCH);
+    }
 
-private void updateStatus(UploadStatus next) throws IOException {
+    private void updateStatus(UploadStatus next) throws IOException {
         if (!next.equals(status)) {
             next.write(folder);
             status = next;

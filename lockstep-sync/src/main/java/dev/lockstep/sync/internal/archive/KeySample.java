@@ -25,8 +25,8 @@ final class KeySample {
     private static final int MAX_KEYS = 1_000;
 
     /** These leave their key in existence. Any other write may have removed it. */
-    private static final Set<String> CREATING_COMMANDS =
-            Set.of("SET", "MSET", "INCR", "INCRBY", "HSET", "HMSET", "HINCRBY", "SADD", "ZADD", "LPUSH", "RPUSH", "XADD");
+    private static final Set<String> CREATING_COMMANDS = Set.of(
+            "SET", "MSET", "INCR", "INCRBY", "HSET", "HMSET", "HINCRBY", "SADD", "ZADD", "LPUSH", "RPUSH", "XADD");
 
     private final Set<DatabaseKey> keys = new HashSet<>();
     private final long livesUntilMillis;
@@ -40,7 +40,8 @@ final class KeySample {
         KeySample sample = new KeySample(livesUntil);
         for (int shard = 0; shard < segment.runs().size(); shard++) {
             BackupRun run = segment.runs().get(shard);
-            try (VerifiedServerData data = read(run, segment.last().positions().get(shard).offset())) {
+            try (VerifiedServerData data =
+                    read(run, segment.last().positions().get(shard).offset())) {
                 for (VerifiedFile file : data.files()) {
                     sample.addSnapshot(file);
                     sample.applyCommands(file);
@@ -51,7 +52,8 @@ final class KeySample {
     }
 
     private static VerifiedServerData read(BackupRun run, long offset) throws IOException, InterruptedException {
-        VerifiedServerData data = new VerifiedServerData(new ServerFiles(run.folder(), run.filesUpTo(offset, (file, damage) -> {}), null));
+        VerifiedServerData data = new VerifiedServerData(
+                new ServerFiles(run.folder(), run.filesUpTo(offset, (file, damage) -> {}), null));
         try {
             data.verify(bytes -> {});
             return data;
@@ -67,9 +69,13 @@ final class KeySample {
             return;
         }
         RdbSplitter snapshot = new RdbSplitter(file.snapshot());
-        for (RdbSplitter.Item item = snapshot.next(); item != RdbSplitter.Item.END && keys.size() < MAX_KEYS; item = snapshot.next()) {
+        for (RdbSplitter.Item item = snapshot.next();
+                item != RdbSplitter.Item.END && keys.size() < MAX_KEYS;
+                item = snapshot.next()) {
             if (item == RdbSplitter.Item.KEY) {
-                update(currentKey(snapshot), snapshot.expireAtMillis() < 0 || snapshot.expireAtMillis() > livesUntilMillis);
+                update(
+                        currentKey(snapshot),
+                        snapshot.expireAtMillis() < 0 || snapshot.expireAtMillis() > livesUntilMillis);
             }
         }
     }
@@ -97,7 +103,9 @@ final class KeySample {
             keys.removeIf(key -> key.database() == database);
         } else if (command != null) {
             OptionalLong expiry = CommandExpiry.expireAtMillis(command, args);
-            boolean lives = expiry.isPresent() ? expiry.getAsLong() > livesUntilMillis : CREATING_COMMANDS.contains(args.name());
+            boolean lives = expiry.isPresent()
+                    ? expiry.getAsLong() > livesUntilMillis
+                    : CREATING_COMMANDS.contains(args.name());
             for (int index : command.keyPositions().indexesOrEmpty(args)) {
                 update(new DatabaseKey(database, args.view(index)), lives);
             }
@@ -123,7 +131,9 @@ final class KeySample {
             try (VerifiedServerData data = read(run, run.startOffset())) {
                 for (VerifiedFile file : data.files()) {
                     RdbSplitter snapshot = new RdbSplitter(file.snapshot());
-                    for (RdbSplitter.Item item = snapshot.next(); item != RdbSplitter.Item.END; item = snapshot.next()) {
+                    for (RdbSplitter.Item item = snapshot.next();
+                            item != RdbSplitter.Item.END;
+                            item = snapshot.next()) {
                         if (item == RdbSplitter.Item.KEY && keys.contains(currentKey(snapshot)) && ++found >= minKeys) {
                             return true;
                         }

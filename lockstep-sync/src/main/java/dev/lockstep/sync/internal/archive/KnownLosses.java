@@ -1,9 +1,11 @@
 package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.LossCandidate;
+import java.io.IOException;
 import java.time.Instant;
 import java.util.Comparator;
 import java.util.Optional;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 
 /** Finds the evidence that the latest moment (restore point) of a backup lacks keys that its source has lost. Pure functions. */
@@ -17,16 +19,19 @@ public final class KnownLosses {
     }
 
     static Optional<String> describe(Timeline timeline) {
-        return timeline.latest().flatMap(latest -> namedLoss(timeline, latest.last()).or(() -> unnamedLoss(timeline, latest.last())));
+        return timeline.latest()
+                .flatMap(latest -> namedLoss(timeline, latest.last()).or(() -> unnamedLoss(timeline, latest.last())));
     }
 
     private static Optional<String> namedLoss(Timeline timeline, RecordedMoment latest) {
         return timeline.namedSegments().stream()
                 .filter(segment -> isOpenLoss(segment, latest))
-                .reduce((earlier, later) -> later.last().keyCount() >= earlier.last().keyCount() ? later : earlier)
+                .reduce((earlier, later) ->
+                        later.last().keyCount() >= earlier.last().keyCount() ? later : earlier)
                 .map(segment -> {
                     String name = timeline.uniqueName(segment);
-                    return text(segment.last(), name, latest) + ". If the loss was intended or is repaired, run backup --release " + name;
+                    return text(segment.last(), name, latest)
+                            + ". If the loss was intended or is repaired, run backup --release " + name;
                 });
     }
 
@@ -51,11 +56,21 @@ public final class KnownLosses {
                 .map(RecordedIncident::time)
                 .max(Comparator.naturalOrder())
                 .orElse(Instant.MIN);
+        Predicate<RecordedMoment> precedesLoss =
+                moment -> moment.time().isAfter(settledUntil) && hasFarMoreKeys(moment, latest);
         return timeline.periodicSegments().stream()
-                .flatMap(segment -> Stream.of(segment.first(), segment.last()))
-                .filter(moment -> moment.time().isAfter(settledUntil) && hasFarMoreKeys(moment, latest))
+                .filter(segment -> precedesLoss.test(segment.first()) || precedesLoss.test(segment.last()))
                 .reduce((earlier, later) -> later)
+                .flatMap(segment -> momentsOf(segment).filter(precedesLoss).reduce((earlier, later) -> later))
                 .map(moment -> text(moment, moment.time().toString(), latest));
+    }
+
+    private static Stream<RecordedMoment> momentsOf(Timeline.Segment segment) {
+        try {
+            return segment.readMoments().stream();
+        } catch (IOException e) {
+            return Stream.of(segment.first(), segment.last()); // a running backup has just deleted the file
+        }
     }
 
     private static boolean hasFarMoreKeys(RecordedMoment moment, RecordedMoment latest) {
@@ -64,8 +79,11 @@ public final class KnownLosses {
 
     private static String text(RecordedMoment before, String name, RecordedMoment latest) {
         return "The source has lost keys after " + before.time()
-                + (before.keyCount() < 0 || latest.keyCount() < 0 ? "" : ", when it had " + RecordedIncident.formatCount(before.keyCount())
-                + " keys; the latest restore point has " + RecordedIncident.formatCount(latest.keyCount()))
+                + (before.keyCount() < 0 || latest.keyCount() < 0
+                        ? ""
+                        : ", when it had " + RecordedIncident.formatCount(before.keyCount())
+                                + " keys; the latest restore point has "
+                                + RecordedIncident.formatCount(latest.keyCount()))
                 + ". To restore the data before the loss, use restore --until " + name;
     }
 }

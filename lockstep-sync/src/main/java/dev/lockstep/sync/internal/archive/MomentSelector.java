@@ -20,7 +20,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
 import java.util.function.Function;
-import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -86,26 +85,27 @@ public final class MomentSelector {
     }
 
     /** The latest moment. It is refused if damage may hide a later one, or if it is known to lack data. */
-public RestorePoint latest() {
-RestorePoint latest = latestDespiteLoss();
-Optional<String> stale = StaleMarkerFile.read(backup.folder()).map(reason -> "The backup is stale: " + reason);
-String reasons = Stream.concat(stale.stream(), KnownLosses.describe(timeline).stream()).collect(Collectors.joining(". "));
-if (!reasons.isEmpty()) {
-throw new OperatorNeededException(reasons + ". To restore the latest restore point, " + latest.time()
-+ ", use restore --until latest. To see all, use restore --list");
-}
-return latest;
-}
+    public RestorePoint latest() {
+        RestorePoint latest = latestDespiteLoss();
+        Optional<String> stale = StaleMarkerFile.read(backup.folder()).map(reason -> "The backup is stale: " + reason);
+        String reasons = Stream.concat(stale.stream(), KnownLosses.describe(timeline).stream())
+                .collect(Collectors.joining(". "));
+        if (!reasons.isEmpty()) {
+            throw new OperatorNeededException(reasons + ". To restore the latest restore point, " + latest.time()
+                    + ", use restore --until latest. To see all, use restore --list");
+        }
+        return latest;
+    }
 
-/** The latest moment. It is refused if damage may hide a later one. */
-public RestorePoint latestDespiteLoss() {
-return latest(true);
-}
+    /** The latest moment. It is refused if damage may hide a later one. */
+    public RestorePoint latestDespiteLoss() {
+        return latest(true);
+    }
 
-/** As {@link #latestDespiteLoss}, for a caller that reports all damage itself, and needs no warning of it. */
-public RestorePoint latestForCheck() {
-return latest(false);
-}
+    /** As {@link #latestDespiteLoss}, for a caller that reports all damage itself, and needs no warning of it. */
+    public RestorePoint latestForCheck() {
+        return latest(false);
+    }
 
     private RestorePoint latest(boolean warnsOfDamage) {
         return searchOrSalvage(Instant.MAX, () -> {
@@ -138,7 +138,7 @@ return latest(false);
                 warnings.add("The backup has damage that does not affect this restore point: "
                         + backup.damage().get(0));
             }
-            
+
             return toRestorePoint(new Match(lastSegment, lastSegment.last()), warnings);
         });
     }
@@ -208,8 +208,6 @@ return latest(false);
         return segment.runs().stream()
                 .anyMatch(required -> (!hasShard || required.shard() == shard) && runId.compareTo(required.id()) >= 0);
     }
-
-    
 
     /**
      * The latest moment at or before a time. A time in a gap, before the first moment or after the last one is refused, and so is a second

@@ -23,12 +23,12 @@ public record RecordedIncident(Instant time, String description, boolean lostMos
     public static final String BEFORE_LOSS_PREFIX = "before-loss";
 
     /** The name prefix of a moment before a restore into the source removed its temporary keys, which only looks like a loss. */
-public static final String BEFORE_CLEAN_UP_PREFIX = "before-cleanup";
+    public static final String BEFORE_CLEAN_UP_PREFIX = "before-cleanup";
 
-/** The name prefix of the last moment before another server took the source's address. */
-static final String BEFORE_REPLACEMENT_PREFIX = "before-replacement";
+    /** The name prefix of the last moment before another server took the source's address. */
+    static final String BEFORE_REPLACEMENT_PREFIX = "before-replacement";
 
-static final String LINE_PREFIX = "before ";
+    static final String LINE_PREFIX = "before ";
 
     /** Starts an optional second line, which older releases neither read nor write. */
     static final String CANDIDATE_LINE_PREFIX = "candidate ";

@@ -42,7 +42,8 @@ public final class ReplacementDetector {
     private static Optional<Servers> read(Path folder) {
         try {
             String[] fields = ChecksummedText.splitFields(
-                    String.join("", ChecksummedText.verifyLines(ChecksummedText.readLines(folder.resolve(FILE_NAME)))), 2);
+                    String.join("", ChecksummedText.verifyLines(ChecksummedText.readLines(folder.resolve(FILE_NAME)))),
+                    2);
             return Optional.of(new Servers(parseIds(fields[0]), parseIds(fields[1])));
         } catch (IOException | IllegalArgumentException e) {
             return Optional.empty(); // a copy of the folder may lack the file
@@ -58,7 +59,10 @@ public final class ReplacementDetector {
     }
 
     private static Set<String> latestReplicationIds(BackupFolder backup) {
-        return backup.timeline().lastPeriodic().map(segment -> Set.copyOf(segment.last().replicationIds())).orElse(Set.of());
+        return backup.timeline()
+                .lastPeriodic()
+                .map(segment -> Set.copyOf(segment.last().replicationIds()))
+                .orElse(Set.of());
     }
 
     /** Why the backup is stale, if its source was replaced and the user has not released the moment before that. */
@@ -73,15 +77,20 @@ public final class ReplacementDetector {
     }
 
     /** Examines the moments since the last call, once the latest is of the current servers. May read whole runs. */
-    public void check(BackupFolder backup, Servers current, Consumer<String> warnings) throws IOException, InterruptedException {
+    public void check(BackupFolder backup, Servers current, Consumer<String> warnings)
+            throws IOException, InterruptedException {
         Servers latest = new Servers(current.runIds, latestReplicationIds(backup));
-        if (latest.equals(known) || latest.replicationIds.isEmpty() || !current.replicationIds.containsAll(latest.replicationIds)) {
+        if (latest.equals(known)
+                || latest.replicationIds.isEmpty()
+                || !current.replicationIds.containsAll(latest.replicationIds)) {
             return;
         }
         if (Collections.disjoint(known.runIds, latest.runIds)) {
             List<Timeline.Segment> segments = backup.timeline().periodicSegments();
             int lastKnown = segments.size() - 1;
-            while (lastKnown >= 0 && Collections.disjoint(known.replicationIds, segments.get(lastKnown).last().replicationIds())) {
+            while (lastKnown >= 0
+                    && Collections.disjoint(
+                            known.replicationIds, segments.get(lastKnown).last().replicationIds())) {
                 lastKnown--;
             }
             for (int i = lastKnown; i >= 0 && i + 1 < segments.size(); i++) {
@@ -90,29 +99,39 @@ public final class ReplacementDetector {
                 }
             }
         }
-        ChecksummedText.write(backup.folder().resolve(FILE_NAME), List.of(formatIds(latest.runIds) + " " + formatIds(latest.replicationIds)));
+        ChecksummedText.write(
+                backup.folder().resolve(FILE_NAME),
+                List.of(formatIds(latest.runIds) + " " + formatIds(latest.replicationIds)));
         known = latest;
     }
 
-    private static boolean isReplaced(Timeline.Segment before, Timeline.Segment after) throws IOException, InterruptedException {
+    private static boolean isReplaced(Timeline.Segment before, Timeline.Segment after)
+            throws IOException, InterruptedException {
         // An empty restart is a loss of keys, which the key counts reveal.
         long keys = after.first().keyCount();
-        boolean isEmptyRestart = keys <= RecordedIncident.SMALL_KEY_COUNT && 2 * keys < before.last().keyCount();
+        boolean isEmptyRestart = keys <= RecordedIncident.SMALL_KEY_COUNT
+                && 2 * keys < before.last().keyCount();
         if (isEmptyRestart
                 || !Collections.disjoint(before.runs(), after.runs())
-                || !Collections.disjoint(before.last().replicationIds(), after.first().replicationIds())) {
+                || !Collections.disjoint(
+                        before.last().replicationIds(), after.first().replicationIds())) {
             return false;
         }
         KeySample sample = KeySample.of(before, after.first().time());
         return sample.size() >= MIN_SAMPLE_KEYS && !sample.isFoundIn(after.runs(), sample.size() / SAME_DATA_DIVISOR);
     }
 
-    private static void pin(BackupFolder backup, Timeline.Segment before, Instant replacedAt, Consumer<String> warnings) throws IOException {
+    private static void pin(BackupFolder backup, Timeline.Segment before, Instant replacedAt, Consumer<String> warnings)
+            throws IOException {
         String name = MomentLog.timestampedName(RecordedIncident.BEFORE_REPLACEMENT_PREFIX, replacedAt);
         List<RecordedMoment> moments = before.readMoments();
-if (!moments.isEmpty() && !backup.hasMomentNamed(name)) {
-MomentLog.addNamed(backup.folder(), name, moments.get(moments.size() - 1),
-                    new RecordedIncident(replacedAt, "A server with other keys has replaced the source", true, LossCandidate.LAST));
+        if (!moments.isEmpty() && !backup.hasMomentNamed(name)) {
+            MomentLog.addNamed(
+                    backup.folder(),
+                    name,
+                    moments.get(moments.size() - 1),
+                    new RecordedIncident(
+                            replacedAt, "A server with other keys has replaced the source", true, LossCandidate.LAST));
             // The process may end before it next updates the marker.
             StaleMarkerFile.write(backup.folder(), staleReason(name));
             warnings.accept("The backup is stale: " + staleReason(name));

@@ -114,27 +114,33 @@ public final class Retention {
      */
     static List<Timeline.Segment> pinned(Timeline timeline) {
         List<Timeline.Segment> replaced = beforeReplacements(timeline);
-return Stream.concat(
-Stream.of(Precision.values()).flatMap(precision -> largestLoss(timeline, precision).stream()),
-replaced.isEmpty() ? Stream.empty() : Stream.of(replaced.get(0), replaced.get(replaced.size() - 1)))
+        return Stream.concat(
+                        Stream.of(Precision.values()).flatMap(precision -> largestLoss(timeline, precision).stream()),
+                        replaced.isEmpty()
+                                ? Stream.empty()
+                                : Stream.of(replaced.get(0), replaced.get(replaced.size() - 1)))
                 .flatMap(segment -> Stream.concat(Stream.of(segment), timeline.candidatesOfSameLoss(segment).stream()))
                 .distinct()
                 .toList();
     }
 
     /** The last moments of servers that another has replaced, unless the user has released them. Oldest first. */
-static List<Timeline.Segment> beforeReplacements(Timeline timeline) {
-return timeline.namedSegments().stream().filter(segment -> isBeforeReplacement(segment.file()) && mayBePinned(segment.file())).toList();
-}
+    static List<Timeline.Segment> beforeReplacements(Timeline timeline) {
+        return timeline.namedSegments().stream()
+                .filter(segment -> isBeforeReplacement(segment.file()) && mayBePinned(segment.file()))
+                .toList();
+    }
 
-private static boolean isBeforeReplacement(MomentFile file) {
-return file.name().startsWith(RecordedIncident.BEFORE_REPLACEMENT_PREFIX);
-}
+    private static boolean isBeforeReplacement(MomentFile file) {
+        return file.name().startsWith(RecordedIncident.BEFORE_REPLACEMENT_PREFIX);
+    }
 
-/** The moment with the highest key count among those that precede a loss of most keys, and that the user has not unpinned. */
+    /** The moment with the highest key count among those that precede a loss of most keys, and that the user has not unpinned. */
     private static Optional<Timeline.Segment> largestLoss(Timeline timeline, Precision minPrecision) {
         return timeline.namedSegments().stream()
-                .filter(segment -> mayBePinned(segment.file()) && !isBeforeReplacement(segment.file()) && precision(timeline, segment).compareTo(minPrecision) <= 0)
+                .filter(segment -> mayBePinned(segment.file())
+                        && !isBeforeReplacement(segment.file())
+                        && precision(timeline, segment).compareTo(minPrecision) <= 0)
                 .reduce((earlier, later) ->
                         later.last().keyCount() >= earlier.last().keyCount() ? later : earlier);
     }
@@ -157,11 +163,11 @@ return file.name().startsWith(RecordedIncident.BEFORE_REPLACEMENT_PREFIX);
     private static boolean mayBePinned(MomentFile file) {
         RecordedIncident incident = file.incident();
         return incident != null && incident.lostMostKeys() && !isReleased(file);
-}
+    }
 
-static boolean isReleased(MomentFile file) {
-return Files.exists(releaseMarker(file));
-}
+    static boolean isReleased(MomentFile file) {
+        return Files.exists(releaseMarker(file));
+    }
 
     /** The name of the larger loss that keeps a moment from being pinned. */
     public static Optional<String> pinnedInsteadOf(BackupFolder backup, String name) {
@@ -255,11 +261,17 @@ return Files.exists(releaseMarker(file));
     }
 
     /** The cutoffs after which one more run may expire, in order. */
-public static List<Instant> cutoffsBetween(BackupFolder backup, Instant from, Instant to) {
-return Stream.concat(backup.runs().stream().map(run -> run.writtenAt().plusMillis(1)).filter(time -> time.isAfter(from) && time.isBefore(to)).sorted(), Stream.of(to)).toList();
-}
+    public static List<Instant> cutoffsBetween(BackupFolder backup, Instant from, Instant to) {
+        return Stream.concat(
+                        backup.runs().stream()
+                                .map(run -> run.writtenAt().plusMillis(1))
+                                .filter(time -> time.isAfter(from) && time.isBefore(to))
+                                .sorted(),
+                        Stream.of(to))
+                .toList();
+    }
 
-/**
+    /**
      * Deletes the moments that it does not keep, and the runs that no other moment needs.
      *
      * @param activeRuns the runs that are being written

@@ -1,10 +1,9 @@
 package dev.lockstep.sync.internal.backup;
 
-import java.util.stream.Stream;
-import dev.lockstep.sync.internal.archive.ReplacementDetector;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.archive.BackupArchive;
+import dev.lockstep.sync.internal.archive.ReplacementDetector;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
@@ -24,6 +23,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The deployment being backed up. Checks it at startup, and creates the backup's components that connect to it. Thread-safe. */
 public final class BackupSource implements AutoCloseable {
@@ -51,13 +51,18 @@ public final class BackupSource implements AutoCloseable {
     }
 
     ReplacementDetector.Servers primaries() {
-List<Shard> shards = shards();
-return new ReplacementDetector.Servers(
-shards.stream().flatMap(shard -> Stream.ofNullable(shard.primary())).flatMap(primary -> Stream.ofNullable(primary.runId())).collect(Collectors.toSet()),
-shards.stream().flatMap(shard -> ShardNodes.replicationIds(shard).stream()).collect(Collectors.toSet()));
-}
+        List<Shard> shards = shards();
+        return new ReplacementDetector.Servers(
+                shards.stream()
+                        .flatMap(shard -> Stream.ofNullable(shard.primary()))
+                        .flatMap(primary -> Stream.ofNullable(primary.runId()))
+                        .collect(Collectors.toSet()),
+                shards.stream()
+                        .flatMap(shard -> ShardNodes.replicationIds(shard).stream())
+                        .collect(Collectors.toSet()));
+    }
 
-private List<NodeAddress> nodesToReplicate() {
+    private List<NodeAddress> nodesToReplicate() {
         return shards().stream()
                 .flatMap(shard -> options.psyncName.nodeToReplicate(shard).stream())
                 .toList();
@@ -120,7 +125,8 @@ private List<NodeAddress> nodesToReplicate() {
                 // The URI without credentials and query options.
                 source.deployment().toString().replaceFirst("://[^/]*@", "://").replaceFirst("\\?[^#]*", ""),
                 identity.toString(),
-                identity::isSameAsStored, primaries().replicationIds());
+                identity::isSameAsStored,
+                primaries().replicationIds());
         return BackupArchive.open(folder, descriptor, options.retention, now, options.listener::warning);
     }
 

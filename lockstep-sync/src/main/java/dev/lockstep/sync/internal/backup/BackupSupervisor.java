@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.backup;
 
-import dev.lockstep.sync.internal.archive.ReplacementDetector;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.archive.BackupArchive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
@@ -8,6 +7,7 @@ import dev.lockstep.sync.internal.archive.ClosedFileUploader;
 import dev.lockstep.sync.internal.archive.MomentLimits;
 import dev.lockstep.sync.internal.archive.MomentLog;
 import dev.lockstep.sync.internal.archive.RecordedMoment;
+import dev.lockstep.sync.internal.archive.ReplacementDetector;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.internal.FileText;
@@ -38,7 +38,7 @@ public final class BackupSupervisor {
     private final IncidentTracker incidents;
 
     private final ReplacementDetector replacements;
-private final RecorderGroup recorders;
+    private final RecorderGroup recorders;
     /** Closes the open files from time to time, since only closed files are uploaded. */
     private final FileRotation rotation;
     /** Updates the folder's header, runs the uploader, and deletes expired files. */
@@ -63,7 +63,7 @@ private final RecorderGroup recorders;
 
         this.momentLog = new MomentLog(archive);
         this.incidents = new IncidentTracker(archive.read());
-this.replacements = new ReplacementDetector(archive.lastRead());
+        this.replacements = new ReplacementDetector(archive.lastRead());
         ShardRecorder.Context context = new ShardRecorder.Context(
                 archive,
                 options.snapshotInterval,
@@ -126,14 +126,14 @@ this.replacements = new ReplacementDetector(archive.lastRead());
             if (!once) {
                 tryMaintenance(this::finish);
             }
-}
-detectReplacement();
-finish();
-}
+        }
+        detectReplacement();
+        finish();
+    }
 
-private void detectReplacement() throws IOException, InterruptedException {
-replacements.check(archive.lastRead(), source.primaries(), options.listener::warning);
-}
+    private void detectReplacement() throws IOException, InterruptedException {
+        replacements.check(archive.lastRead(), source.primaries(), options.listener::warning);
+    }
 
     /** Syncs the last moments to disk, and uploads the last files. */
     private void finish() throws IOException, InterruptedException {
@@ -182,7 +182,9 @@ replacements.check(archive.lastRead(), source.primaries(), options.listener::war
         // Reset while a snapshot is pending, and also if the clock was set back.
         snapshotPendingAt =
                 recorders.haveCurrentSnapshots() && !snapshotPendingAt.isAfter(now) ? snapshotPendingAt : now;
-        return staleness.update(latest, ReplacementDetector.staleReason(backup).orElse(null), now) && latest != null && latest.isAfter(snapshotPendingAt);
+        return staleness.update(latest, ReplacementDetector.staleReason(backup).orElse(null), now)
+                && latest != null
+                && latest.isAfter(snapshotPendingAt);
     }
 
     /** Rotates the files if that is due, and names the moments before key losses. */
@@ -248,8 +250,9 @@ replacements.check(archive.lastRead(), source.primaries(), options.listener::war
         try {
             while (true) {
                 tryMaintenance(this::detectReplacement);
-long startMillis = clock.millis();
-sleepAfterIteration(tryMaintenance(() -> maintenance.runOnce(uploader)) ? 2 * SECOND_MILLIS : 15 * SECOND_MILLIS,
+                long startMillis = clock.millis();
+                sleepAfterIteration(
+                        tryMaintenance(() -> maintenance.runOnce(uploader)) ? 2 * SECOND_MILLIS : 15 * SECOND_MILLIS,
                         startMillis);
             }
         } catch (InterruptedException e) {

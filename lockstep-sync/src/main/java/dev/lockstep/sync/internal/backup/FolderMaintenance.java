@@ -1,13 +1,13 @@
 package dev.lockstep.sync.internal.backup;
 
-import java.nio.file.Files;
-import java.nio.file.FileStore;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.ClosedFileUploader;
 import dev.lockstep.sync.internal.archive.FileId;
 import dev.lockstep.sync.internal.archive.MomentLog;
 import dev.lockstep.sync.internal.archive.Retention;
 import java.io.IOException;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -22,30 +22,30 @@ final class FolderMaintenance {
     private static final Duration CLOCK_SKEW_WARNING_THRESHOLD = Duration.ofMinutes(5);
 
     /** The room for writes that must remain on the disk, besides that for new snapshots. At most a tenth of the disk. */
-private static final long WRITE_RESERVE_BYTES = 1L << 30;
+    private static final long WRITE_RESERVE_BYTES = 1L << 30;
 
-/** Tells whether the disk has room for the backup to go on. */
-interface DiskCheck {
-boolean hasRoom(BackupFolder backup) throws IOException;
-}
+    /** Tells whether the disk has room for the backup to go on. */
+    interface DiskCheck {
+        boolean hasRoom(BackupFolder backup) throws IOException;
+    }
 
-private final ShardRecorder.Context context;
+    private final ShardRecorder.Context context;
     private final MomentLog momentLog;
     private final boolean deletesExpired;
-private final DiskCheck disk;
+    private final DiskCheck disk;
     private volatile Set<Path> activeRuns = Set.of();
     private volatile boolean mayDelete;
     private volatile @Nullable Duration clockAhead;
     private @Nullable BackupFolder lastRead;
-private Instant uploadedUntil = Instant.EPOCH;
+    private Instant uploadedUntil = Instant.EPOCH;
 
     FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired) {
-this(context, momentLog, deletesExpired, FolderMaintenance::hasRoom);
-}
+        this(context, momentLog, deletesExpired, FolderMaintenance::hasRoom);
+    }
 
-FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired, DiskCheck disk) {
-this.disk = disk;
-this.context = context;
+    FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired, DiskCheck disk) {
+        this.disk = disk;
+        this.context = context;
         this.momentLog = momentLog;
         this.deletesExpired = deletesExpired;
     }
@@ -87,9 +87,9 @@ this.context = context;
     }
 
     /** Uploads files before it deletes any. What could not be uploaded stays, as long as the disk has room. */
-void runOnce(ClosedFileUploader uploader) throws IOException, InterruptedException {
-uploadedUntil = uploader.uploadedUntil();
-Pass pass = new Pass();
+    void runOnce(ClosedFileUploader uploader) throws IOException, InterruptedException {
+        uploadedUntil = uploader.uploadedUntil();
+        Pass pass = new Pass();
         try {
             pass.updateHeader();
             uploader.compressAndUpload(pass.backup, pass.firstOpenId);
@@ -109,12 +109,13 @@ Pass pass = new Pass();
     }
 
     /** A snapshot takes twice its size while it arrives. */
-private static boolean hasRoom(BackupFolder backup) throws IOException {
-FileStore store = Files.getFileStore(backup.folder());
-return store.getUsableSpace() > 2 * backup.latestSnapshotBytes() + Math.min(WRITE_RESERVE_BYTES, store.getTotalSpace() / 10);
-}
+    private static boolean hasRoom(BackupFolder backup) throws IOException {
+        FileStore store = Files.getFileStore(backup.folder());
+        return store.getUsableSpace()
+                > 2 * backup.latestSnapshotBytes() + Math.min(WRITE_RESERVE_BYTES, store.getTotalSpace() / 10);
+    }
 
-/** One pass over the folder. The folder is read last, so that no other field is newer than that view. */
+    /** One pass over the folder. The folder is read last, so that no other field is newer than that view. */
     private final class Pass {
         private final Instant cutoff = retentionCutoff();
         /** Moment files with this or a later ID may still grow, so they are neither listed in the header nor uploaded. */
@@ -137,24 +138,27 @@ return store.getUsableSpace() > 2 * backup.latestSnapshotBytes() + Math.min(WRIT
                 return;
             }
             Instant safeCutoff = isUploaded || cutoff.isBefore(uploadedUntil) ? cutoff : uploadedUntil;
-for (Path run : Retention.deleteExpired(backup, safeCutoff, protectedRuns)) {
-context.events().accept("Deleted the expired backup data in " + run);
-}
-if (safeCutoff.isBefore(cutoff)) {
-makeRoom(safeCutoff);
-}
-}
+            for (Path run : Retention.deleteExpired(backup, safeCutoff, protectedRuns)) {
+                context.events().accept("Deleted the expired backup data in " + run);
+            }
+            if (safeCutoff.isBefore(cutoff)) {
+                makeRoom(safeCutoff);
+            }
+        }
 
-/** Deletes the oldest expired runs that are not uploaded. A full disk would stop the backup, which costs newer writes. */
-private void makeRoom(Instant safeCutoff) throws IOException {
-for (Instant next : Retention.cutoffsBetween(backup, safeCutoff, cutoff)) {
-if (disk.hasRoom(backup)) {
-return;
-}
-for (Path run : Retention.deleteExpired(context.archive().read(), next, protectedRuns)) {
-context.warnings().accept("Deleted the expired backup data in " + run + " before it was uploaded, because the disk is nearly full. Repair the upload, or free disk space");
-}
-}
-}
+        /** Deletes the oldest expired runs that are not uploaded. A full disk would stop the backup, which costs newer writes. */
+        private void makeRoom(Instant safeCutoff) throws IOException {
+            for (Instant next : Retention.cutoffsBetween(backup, safeCutoff, cutoff)) {
+                if (disk.hasRoom(backup)) {
+                    return;
+                }
+                for (Path run : Retention.deleteExpired(context.archive().read(), next, protectedRuns)) {
+                    context.warnings()
+                            .accept(
+                                    "Deleted the expired backup data in " + run
+                                            + " before it was uploaded, because the disk is nearly full. Repair the upload, or free disk space");
+                }
+            }
+        }
     }
 }

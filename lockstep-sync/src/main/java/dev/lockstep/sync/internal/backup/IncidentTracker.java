@@ -53,7 +53,6 @@ final class IncidentTracker {
     /** Outside that window, only one in this many moments is replayed. */
     static final int REPLAY_STRIDE = 30;
 
-    
     private static final String NO_MOMENT_SUFFIX = ", and the backup has no earlier restore point";
 
     /**
@@ -113,8 +112,8 @@ final class IncidentTracker {
         Instant latest = backup.latestTime().orElse(Instant.EPOCH);
         Instant lastLoss = backup.namedMoments().stream()
                 .flatMap(namedMoment -> Stream.ofNullable(namedMoment.incident())
-                        .filter(incident ->
-                                incident.lostMostKeys() || namedMoment.name().startsWith(RecordedIncident.BEFORE_CLEAN_UP_PREFIX)))
+                        .filter(incident -> incident.lostMostKeys()
+                                || namedMoment.name().startsWith(RecordedIncident.BEFORE_CLEAN_UP_PREFIX)))
                 .map(RecordedIncident::time)
                 .max(Comparator.naturalOrder())
                 .orElse(Instant.MIN);

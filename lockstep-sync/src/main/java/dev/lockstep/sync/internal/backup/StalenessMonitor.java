@@ -45,9 +45,11 @@ final class StalenessMonitor implements AutoCloseable {
      * @param replacedReason null unless another server has replaced the source
      * @return false if the verdict is still pending
      */
-    boolean update(@Nullable Instant latestRestorable, @Nullable String replacedReason, Instant now) throws InterruptedException {
+    boolean update(@Nullable Instant latestRestorable, @Nullable String replacedReason, Instant now)
+            throws InterruptedException {
         String stoppedCopyReason = stoppedCopyDetector.poll(now);
-        String reason = stoppedCopyReason != null ? stoppedCopyReason : Objects.toString(abandonment.problem(), replacedReason);
+        String reason =
+                stoppedCopyReason != null ? stoppedCopyReason : Objects.toString(abandonment.problem(), replacedReason);
         try {
             if (reason != null) {
                 freshSince = null;

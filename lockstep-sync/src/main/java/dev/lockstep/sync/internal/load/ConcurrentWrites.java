@@ -22,9 +22,10 @@ final class ConcurrentWrites implements TargetKeyScan.PageHandler {
 
     void requireNone() {
         if (count > 0) {
-            throw new SyncException("During the load, another client created " + count + " of the files' keys, such as " + example
-                    + ". These keep the client's values. All other keys were loaded. To overwrite the client's writes, stop it, and repeat"
-                    + " the load with --existing replace");
+            throw new SyncException(
+                    "During the load, another client created " + count + " of the files' keys, such as " + example
+                            + ". These keep the client's values. All other keys were loaded. To overwrite the client's writes, stop it, and repeat"
+                            + " the load with --existing replace");
         }
     }
 }

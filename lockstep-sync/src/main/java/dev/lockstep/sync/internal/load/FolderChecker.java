@@ -1,11 +1,11 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.archive.KnownLosses;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
 import dev.lockstep.sync.FolderCheck;
 import dev.lockstep.sync.LoadListener;
 import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.KnownLosses;
 import dev.lockstep.sync.internal.archive.MomentSelector;
 import dev.lockstep.sync.internal.archive.RestorePoint;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -73,7 +73,7 @@ public final class FolderChecker {
         try {
             RestorePoint latest = new MomentSelector(backup, false).latestForCheck();
             latest.warnings().forEach(reporter::warn);
-KnownLosses.describe(backup).ifPresent(reporter::warn);
+            KnownLosses.describe(backup).ifPresent(reporter::warn);
             return Optional.of(latest);
         } catch (OperatorNeededException e) {
             return Optional.empty(); // caused by damage that this check also finds, or there is no restore point

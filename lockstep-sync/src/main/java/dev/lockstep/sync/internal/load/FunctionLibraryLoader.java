@@ -2,7 +2,6 @@ package dev.lockstep.sync.internal.load;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import java.util.Arrays;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -15,6 +14,7 @@ import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -83,9 +83,9 @@ final class FunctionLibraryLoader {
             return;
         }
         boolean replacesAll = existing != Existing.FAIL;
-if (!replacesAll) {
-requireSameCode(targetLibraries);
-}
+        if (!replacesAll) {
+            requireSameCode(targetLibraries);
+        }
         // No dry run is needed if there is nothing to add or remove.
         String error = librariesToLoad.isEmpty() && (!replacesAll || targetLibraries.isEmpty())
                 ? null
@@ -127,15 +127,19 @@ requireSameCode(targetLibraries);
     }
 
     private void requireSameCode(Map<String, byte[]> atTarget) {
-Map<String, byte[]> differing = new LinkedHashMap<>(atTarget);
-differing.entrySet().removeIf(library -> Arrays.equals(library.getValue(), librariesToLoad.getOrDefault(library.getKey(), library.getValue())));
-if (!differing.isEmpty()) {
-throw new OperatorNeededException("The target has other code than the files for the function libraries " + names(differing)
-+ ". To keep the target's, use --existing keep. To overwrite them, use --existing replace");
-}
-}
+        Map<String, byte[]> differing = new LinkedHashMap<>(atTarget);
+        differing
+                .entrySet()
+                .removeIf(library -> Arrays.equals(
+                        library.getValue(), librariesToLoad.getOrDefault(library.getKey(), library.getValue())));
+        if (!differing.isEmpty()) {
+            throw new OperatorNeededException(
+                    "The target has other code than the files for the function libraries " + names(differing)
+                            + ". To keep the target's, use --existing keep. To overwrite them, use --existing replace");
+        }
+    }
 
-private void selectMissingLibraries(TargetNodes primaries, Map<String, byte[]> atTarget)
+    private void selectMissingLibraries(TargetNodes primaries, Map<String, byte[]> atTarget)
             throws RetryLaterException, InterruptedException {
         Map<String, byte[]> missing = new LinkedHashMap<>();
         for (Map.Entry<String, byte[]> library : librariesToLoad.entrySet()) {

@@ -23,7 +23,7 @@ public record LoadOptions(
         boolean allowsEviction,
         boolean ignoresMemory,
         FitRequirement fit,
- boolean replaysInPlace) {
+        boolean replaysInPlace) {
 
     public static LoadOptions forBackup(OptionalLong asOfMillis) {
         return strict(asOfMillis, /* isSingleSource= */ true);
@@ -51,10 +51,17 @@ public record LoadOptions(
     }
 
     public LoadOptions requiringFit(boolean require) {
-        return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignoresMemory, require ? FitRequirement.ALWAYS : FitRequirement.NEVER, replaysInPlace);
-}
+        return new LoadOptions(
+                asOfMillis,
+                isSingleSource,
+                salvages,
+                allowsEviction,
+                ignoresMemory,
+                require ? FitRequirement.ALWAYS : FitRequirement.NEVER,
+                replaysInPlace);
+    }
 
-public LoadOptions replayingInPlace(boolean inPlace) {
-return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignoresMemory, fit, inPlace);
-}
+    public LoadOptions replayingInPlace(boolean inPlace) {
+        return new LoadOptions(asOfMillis, isSingleSource, salvages, allowsEviction, ignoresMemory, fit, inPlace);
+    }
 }

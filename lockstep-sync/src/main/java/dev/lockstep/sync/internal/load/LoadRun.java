@@ -123,7 +123,7 @@ public final class LoadRun {
                     throw e;
                 }
                 removeLoaded(loader, unfinishedMarker, context);
-throw new SyncException(
+                throw new SyncException(
                         e.getMessage()
                                 + ".\nThe keys loaded so far were deleted, so the target has none of the selected keys",
                         e);
@@ -134,7 +134,8 @@ throw new SyncException(
             }
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException | TargetFullException e) {
             throw new SyncException(
-                    withoutFullStop(e) + ".\n" + (targetChanged ? partialAdvice(loader) : "The target is unchanged"), e);
+                    withoutFullStop(e) + ".\n" + (targetChanged ? partialAdvice(loader) : "The target is unchanged"),
+                    e);
         } catch (InterruptedException e) {
             if (targetChanged) {
                 reporter.warn(partialAdvice(loader));
@@ -159,7 +160,9 @@ throw new SyncException(
                 if (!mayClean) {
                     throw new OperatorNeededException(
                             withoutFullStop(e) + ". Raise the target's maxmemory, or delete keys"
-                                    + (writesData ? "" : ". If an earlier load was killed, run that command again to remove its temporary keys"),
+                                    + (writesData
+                                            ? ""
+                                            : ". If an earlier load was killed, run that command again to remove its temporary keys"),
                             e);
                 }
             }
@@ -167,7 +170,8 @@ throw new SyncException(
                 // Delete only while no other process holds the lease. recordsConnection() leads to the owner of slot
                 // 0, which stores the lease.
                 context.lease().awaitNoOwner(primaries.recordsConnection());
-                loader.removeStagedKeys(primaries, bytes -> context.lease().awaitNoOwner(primaries.recordsConnection()));
+                loader.removeStagedKeys(
+                        primaries, bytes -> context.lease().awaitNoOwner(primaries.recordsConnection()));
             }
         }
     }
@@ -180,18 +184,18 @@ throw new SyncException(
             throws RetryLaterException, InterruptedException {
         try (TargetNodes primaries = context.connect()) {
             if (loader.hasWrittenFinalNames()) {
-loader.removeSelected(primaries, bytes -> {});
-}
-unfinishedMarker.clear(primaries);
+                loader.removeSelected(primaries, bytes -> {});
+            }
+            unfinishedMarker.clear(primaries);
         }
     }
 
     private String partialAdvice(TargetLoader loader) {
-if (options.existing == Existing.FAIL && !loader.hasWrittenFinalNames()) {
-return "No key was loaded. Repeat the load";
-}
-return options.existing == Existing.KEEP ? PARTIAL_KEEP_ADVICE : PARTIAL_LOAD_ADVICE;
-}
+        if (options.existing == Existing.FAIL && !loader.hasWrittenFinalNames()) {
+            return "No key was loaded. Repeat the load";
+        }
+        return options.existing == Existing.KEEP ? PARTIAL_KEEP_ADVICE : PARTIAL_LOAD_ADVICE;
+    }
 
     private static String withoutFullStop(Exception failure) {
         return String.valueOf(failure.getMessage()).replaceFirst("\\.$", "");
@@ -202,10 +206,10 @@ return options.existing == Existing.KEEP ? PARTIAL_KEEP_ADVICE : PARTIAL_LOAD_AD
         try (TargetNodes primaries = context.connect()) {
             ReplicaWait.removeMarkers(primaries);
             loader.removeLeftovers(primaries, bytes -> {});
-if (!loader.hasWrittenFinalNames() && !unfinishedMarker.existedAtStart()) {
-unfinishedMarker.clear(primaries);
-}
-return;
+            if (!loader.hasWrittenFinalNames() && !unfinishedMarker.existedAtStart()) {
+                unfinishedMarker.clear(primaries);
+            }
+            return;
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
@@ -241,12 +245,13 @@ return;
         }
         reporter.beginPhase(LoadListener.Phase.CHECK, loader.files().totalBytes());
         // A load with --existing keep sets no marker.
-boolean mayHaveLeftovers = options.existing == Existing.KEEP || (unfinishedMarker.existedAtStart() && options.existing != Existing.WIPE);
-if (mayHaveLeftovers && writesData) {
-// They would count against the free memory.
-loader.removeLeftovers(primaries, progressSink(primaries, leaseKeeper));
-loader.removeStagedKeys(primaries, progressSink(primaries, leaseKeeper));
-} else if (mayHaveLeftovers) {
+        boolean mayHaveLeftovers = options.existing == Existing.KEEP
+                || (unfinishedMarker.existedAtStart() && options.existing != Existing.WIPE);
+        if (mayHaveLeftovers && writesData) {
+            // They would count against the free memory.
+            loader.removeLeftovers(primaries, progressSink(primaries, leaseKeeper));
+            loader.removeStagedKeys(primaries, progressSink(primaries, leaseKeeper));
+        } else if (mayHaveLeftovers) {
             loader.warnOfLeftovers(primaries, progressSink(primaries, leaseKeeper));
         }
         byte[] reserve = new byte[RESERVE_BYTES];
@@ -279,7 +284,8 @@ loader.removeStagedKeys(primaries, progressSink(primaries, leaseKeeper));
                 new TargetStore(primaries).deleteCopyRecords(); // a stopped copy must not resume on other data
                 if (options.existing == Existing.WIPE) {
                     new ExistingKeys(primaries, context).wipe();
-                } else if (options.existing == Existing.REPLACE || (options.existing == Existing.FAIL && loader.hasWrittenFinalNames())) {
+                } else if (options.existing == Existing.REPLACE
+                        || (options.existing == Existing.FAIL && loader.hasWrittenFinalNames())) {
                     loader.removeSelected(primaries, progressSink(primaries, leaseKeeper));
                 }
                 if (options.existing != Existing.KEEP) {
@@ -289,14 +295,17 @@ loader.removeStagedKeys(primaries, progressSink(primaries, leaseKeeper));
                     loader.removeLeftovers(primaries, progressSink(primaries, leaseKeeper));
                 }
                 ConcurrentWrites concurrentWrites = new ConcurrentWrites();
-long expired = loader.load(primaries, options.existing == Existing.KEEP ? keptKeys : concurrentWrites, progressSink(primaries, leaseKeeper));
+                long expired = loader.load(
+                        primaries,
+                        options.existing == Existing.KEEP ? keptKeys : concurrentWrites,
+                        progressSink(primaries, leaseKeeper));
                 awaitReplicas(primaries, context);
                 leaseKeeper.throwIfFailed();
                 if (options.existing != Existing.KEEP) {
                     unfinishedMarker.clear(primaries);
                 }
                 concurrentWrites.requireNone();
-keptKeys.summary(true).ifPresent(reporter::warn);
+                keptKeys.summary(true).ifPresent(reporter::warn);
                 return loader.files().toResult(expired, releaseAndCountKeys(primaries, leaseKeeper));
             } catch (RetryLaterException e) {
                 if (e.code() == ErrorCode.OOM) {

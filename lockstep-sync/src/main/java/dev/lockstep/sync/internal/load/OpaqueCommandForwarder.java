@@ -2,7 +2,6 @@ package dev.lockstep.sync.internal.load;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
@@ -12,6 +11,7 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.internal.KeySlot;
@@ -133,8 +133,8 @@ final class OpaqueCommandForwarder {
     private static OperatorNeededException stagingUnsupported(RespCommand args) {
         return new OperatorNeededException(args.name()
                 + " needs the real key names, but the load builds keys under temporary names. If no client uses the target, add"
-+ " --in-place, which does not work with --existing keep. Otherwise load the files into a spare server that way, and then"
-+ " load that server's RDB snapshot into the target");
+                + " --in-place, which does not work with --existing keep. Otherwise load the files into a spare server that way, and then"
+                + " load that server's RDB snapshot into the target");
     }
 
     private List<byte[]> requireKeys(RespCommand args) throws RetryLaterException, InterruptedException {
@@ -190,7 +190,7 @@ final class OpaqueCommandForwarder {
             return;
         }
         // A script may also write keys that it does not declare.
-if (!areNamesUnchanged(keysOfScript(args)) || (keysOfScript(args).isEmpty() && !selection.isAll())) {
+        if (!areNamesUnchanged(keysOfScript(args)) || (keysOfScript(args).isEmpty() && !selection.isAll())) {
             throw stagingUnsupported(args);
         }
         context.warnings()

@@ -108,12 +108,17 @@ final class StagedKeys {
     }
 
     /** Gives each MISSING key its final name, in place of any key that a client has created meanwhile. */
-void publishOverwriting() throws RetryLaterException, InterruptedException {
-forEachStagedKey(-1, kind -> kind == Staging.Kind.MISSING, (database, stagedName, finalName) -> List.of(
-Staging.kindOf(finalName) == null ? RespCommand.of(ascii("RENAME"), stagedName, finalName) : unlink(stagedName)));
-}
+    void publishOverwriting() throws RetryLaterException, InterruptedException {
+        forEachStagedKey(
+                -1,
+                kind -> kind == Staging.Kind.MISSING,
+                (database, stagedName, finalName) -> List.of(
+                        Staging.kindOf(finalName) == null
+                                ? RespCommand.of(ascii("RENAME"), stagedName, finalName)
+                                : unlink(stagedName)));
+    }
 
-/**
+    /**
      * Emulates SWAPDB for the staged keys only. The first database's keys move under SWAPPED names, so that they do not collide with the
      * second's.
      */

@@ -2,7 +2,6 @@ package dev.lockstep.sync.internal.load;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.apply.DryRunSink;
 import dev.lockstep.sync.internal.command.CommandEffect;
@@ -14,6 +13,7 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.memory.MemoryEstimator;
 import dev.lockstep.sync.internal.rdb.ConvertedValue;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
@@ -37,7 +37,7 @@ final class TargetCheck implements DryRunSink {
 
     private static final byte[] STAGED_PREFIX = ascii(Staging.PREFIX);
 
-private final TargetNodes primaries;
+    private final TargetNodes primaries;
     private final CopyContext context;
 
     /**
@@ -90,34 +90,37 @@ private final TargetNodes primaries;
             permissions.require(primary, RespCommand.select(database));
         }
         permissions.require(primary, args);
-if (permissions.restrictsKeys(primary)) {
-requireFinalNames(primary, args);
-}
-sizeLimits.checkArguments(primary, args, payloadBytes);
+        if (permissions.restrictsKeys(primary)) {
+            requireFinalNames(primary, args);
+        }
+        sizeLimits.checkArguments(primary, args, payloadBytes);
         ReplicatedCommand command = ReplicatedCommand.of(args);
         OptionalLong expiryMillis =
                 command == null ? OptionalLong.empty() : CommandExpiry.expireAtMillis(command, args);
         if (command != ReplicatedCommand.HPEXPIREAT && command != ReplicatedCommand.HSETEX) {
             hasExpiryTimes |= expiryMillis.isPresent();
         } else if (!ProvisionalTimes.acceptsFieldExpiry(context.targetFormat(), expiryMillis.orElse(0))) {
-            throw new OperatorNeededException(args.name() + " on the key '" + KeyText.abbreviate(Staging.finalNameOf(args.bytes(1)))
-                    + "' sets a hash field to expire at Unix time " + expiryMillis.orElse(0)
-                    + " ms, but Redis does not support expiry times after the year 4199. Use a Valkey"
-                    + " target, or leave the key out with --exclude");
+            throw new OperatorNeededException(
+                    args.name() + " on the key '" + KeyText.abbreviate(Staging.finalNameOf(args.bytes(1)))
+                            + "' sets a hash field to expire at Unix time " + expiryMillis.orElse(0)
+                            + " ms, but Redis does not support expiry times after the year 4199. Use a Valkey"
+                            + " target, or leave the key out with --exclude");
         }
     }
 
     /** A user who may write a staged key may still be denied the name that it gets in the end. */
-private void requireFinalNames(TargetNode primary, RespCommand args) throws RetryLaterException, InterruptedException {
-for (int i = 1; i < args.argCount(); i++) {
-if (args.argStartsWith(i, STAGED_PREFIX) && Staging.kindOf(args.bytes(i)) == Staging.Kind.MISSING) {
-permissions.require(primary, RespCommand.of(ascii("RENAMENX"), args.bytes(i), Staging.finalNameOf(args.bytes(i))));
-}
-}
-}
+    private void requireFinalNames(TargetNode primary, RespCommand args)
+            throws RetryLaterException, InterruptedException {
+        for (int i = 1; i < args.argCount(); i++) {
+            if (args.argStartsWith(i, STAGED_PREFIX) && Staging.kindOf(args.bytes(i)) == Staging.Kind.MISSING) {
+                permissions.require(
+                        primary, RespCommand.of(ascii("RENAMENX"), args.bytes(i), Staging.finalNameOf(args.bytes(i))));
+            }
+        }
+    }
 
-@Override
-public void onAofCommand(int slot, int database, RespCommand args)
+    @Override
+    public void onAofCommand(int slot, int database, RespCommand args)
             throws RetryLaterException, InterruptedException {
         onSnapshotCommand(slot, database, args, 0);
         sizeLimits.checkResultingString(primaries.nodeOf(slot), database, args);

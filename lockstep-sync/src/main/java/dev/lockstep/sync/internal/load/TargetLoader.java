@@ -85,8 +85,8 @@ final class TargetLoader {
     private int lastPublishedRound = -1;
     private long expiredInFinishedRounds;
 
-/** Whether any attempt has written keys under their final names. */
-private boolean hasWrittenFinalNames;
+    /** Whether any attempt has written keys under their final names. */
+    private boolean hasWrittenFinalNames;
 
     TargetLoader(CopyContext context, LoadFiles files, LoadOptions loadOptions, KeptKeyReporter keptKeys) {
         this.keptKeys = keptKeys;
@@ -106,10 +106,10 @@ private boolean hasWrittenFinalNames;
     }
 
     boolean hasWrittenFinalNames() {
-return hasWrittenFinalNames;
-}
+        return hasWrittenFinalNames;
+    }
 
-/**
+    /**
      * Changes no data. Must precede {@link #load}.
      *
      * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
@@ -117,9 +117,9 @@ return hasWrittenFinalNames;
     MemoryPlan check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         BitSet sharedSlots = assignSelections(primaries, progress);
         boolean keepsExistingKeys = context.options().existing == Existing.KEEP;
-boolean hidesHistory = hasCommands && !loadOptions.replaysInPlace();
-staging = new Staging(primaries.isSharded(), keepsExistingKeys || hidesHistory, sharedSlots, false);
-if (keepsExistingKeys) {
+        boolean hidesHistory = hasCommands && !loadOptions.replaysInPlace();
+        staging = new Staging(primaries.isSharded(), keepsExistingKeys || hidesHistory, sharedSlots, false);
+        if (keepsExistingKeys) {
             missingKeys = findMissing(primaries, progress);
         }
         try {
@@ -223,7 +223,8 @@ if (keepsExistingKeys) {
                 context,
                 loadOptions.allowsEviction(),
                 loadOptions.ignoresMemory(),
-                loadOptions.fit(), staging.stagesAllKeys());
+                loadOptions.fit(),
+                staging.stagesAllKeys());
         TargetCheck check = newCheck(primaries, memory);
         Map<VerifiedServerData, Map<String, byte[]>> librariesByServer = new ConcurrentHashMap<>();
         List<List<VerifiedServerData>> groups = groups();
@@ -244,13 +245,14 @@ if (keepsExistingKeys) {
             check.requireKeyCommands("RENAMENX KEY");
         }
         if (!staging.sharedSlots().isEmpty() || (staging.stagesAllKeys() && overwritesKeys())) {
-check.requireKeyCommands("RENAME KEY");
-}
+            check.requireKeyCommands("RENAME KEY");
+        }
         check.finish(expiries, !staging.isNone());
         if (!context.selection().withoutMapping().isAll()
-&& !(missingKeys == null ? check.loadsAnyKey() : missingKeys.selectsAnyKey())) {
-throw new OperatorNeededException("No key in the files matches the filters. Check --include, --exclude and --databases");
-}
+                && !(missingKeys == null ? check.loadsAnyKey() : missingKeys.selectsAnyKey())) {
+            throw new OperatorNeededException(
+                    "No key in the files matches the filters. Check --include, --exclude and --databases");
+        }
         memoryPlan = memory.plan(
                 memory.isLimited() && check.canBuildCollections(), missingKeys == null || missingKeys.isComplete());
         libraries.check(
@@ -261,10 +263,10 @@ throw new OperatorNeededException("No key in the files matches the filters. Chec
     }
 
     private boolean overwritesKeys() {
-return context.options().existing == Existing.REPLACE || context.options().existing == Existing.WIPE;
-}
+        return context.options().existing == Existing.REPLACE || context.options().existing == Existing.WIPE;
+    }
 
-private TargetCheck newCheck(TargetNodes primaries, TargetMemory memory)
+    private TargetCheck newCheck(TargetNodes primaries, TargetMemory memory)
             throws RetryLaterException, InterruptedException {
         long heapBytes = Runtime.getRuntime().maxMemory() / 8 / runner.threadsFor(groups().size());
         return new TargetCheck(
@@ -310,8 +312,9 @@ private TargetCheck newCheck(TargetNodes primaries, TargetMemory memory)
      *
      * @param occupied receives the keys that are not loaded because a client has created them since the check
      */
-long load(TargetNodes primaries, TargetKeyScan.PageHandler occupied, ProgressSink progress) throws RetryLaterException, InterruptedException {
-hasWrittenFinalNames |= !staging.stagesAllKeys();
+    long load(TargetNodes primaries, TargetKeyScan.PageHandler occupied, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        hasWrittenFinalNames |= !staging.stagesAllKeys();
         if (missingKeys == null) {
             awaitLazyFree(primaries, progress);
             flushDetector.reset();
@@ -345,31 +348,32 @@ hasWrittenFinalNames |= !staging.stagesAllKeys();
                 checkEvictions(primaries, evictedBefore);
             }
             if (staging.stagesAllKeys()) {
-flushDetector.requireNoFlush(primaries); // after a flush, a staged key may lack its earlier writes
-publish(round, primaries, occupied, progress);
-}
+                flushDetector.requireNoFlush(primaries); // after a flush, a staged key may lack its earlier writes
+                publish(round, primaries, occupied, progress);
+            }
             expiredInFinishedRounds += expiries.expiredCount();
         }
         flushDetector.requireNoFlush(primaries);
         return expiredInFinishedRounds + (missingKeys == null ? 0 : missingKeys.skippedAsExpired());
     }
 
-    private void publish(int round, TargetNodes primaries, TargetKeyScan.PageHandler occupied, ProgressSink progress) throws RetryLaterException, InterruptedException {
-hasWrittenFinalNames = true;
-StagedKeys staged = new StagedKeys(primaries, staging, progress);
-if (overwritesKeys()) {
-staged.publishOverwriting();
-} else if (missingKeys == null) {
-staged.publish(key -> true, occupied);
-} else {
-// A repeated round finds the keys that it published before, which are not the target's own.
-boolean isRepeated = round <= lastPublishedRound;
-lastPublishedRound = Math.max(lastPublishedRound, round);
-staged.publish(missingKeys::mayBeMissing, isRepeated ? (primary, database, keys) -> {} : occupied);
-}
-}
+    private void publish(int round, TargetNodes primaries, TargetKeyScan.PageHandler occupied, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        hasWrittenFinalNames = true;
+        StagedKeys staged = new StagedKeys(primaries, staging, progress);
+        if (overwritesKeys()) {
+            staged.publishOverwriting();
+        } else if (missingKeys == null) {
+            staged.publish(key -> true, occupied);
+        } else {
+            // A repeated round finds the keys that it published before, which are not the target's own.
+            boolean isRepeated = round <= lastPublishedRound;
+            lastPublishedRound = Math.max(lastPublishedRound, round);
+            staged.publish(missingKeys::mayBeMissing, isRepeated ? (primary, database, keys) -> {} : occupied);
+        }
+    }
 
-private void loadRound(int round, TargetNodes primaries, ProgressSink progress)
+    private void loadRound(int round, TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         // Commands may temporarily need more memory than their keys do in the end, and a memory guard sees only its
         // own thread's writes.
@@ -440,18 +444,20 @@ private void loadRound(int round, TargetNodes primaries, ProgressSink progress)
     }
 
     /** Removes the temporary keys that this load, or an earlier one, has left. */
-void removeLeftovers(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
-new LargeValueWriter(primaries, context.selection()).removeLeftovers(slot -> true);
-if (!staging.isNone()) {
-removeStagedKeys(primaries, progress);
-}
-}
+    void removeLeftovers(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        new LargeValueWriter(primaries, context.selection()).removeLeftovers(slot -> true);
+        if (!staging.isNone()) {
+            removeStagedKeys(primaries, progress);
+        }
+    }
 
-void removeStagedKeys(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
-if (new StagedKeys(primaries, staging, progress).removeAll() > 0) {
-awaitLazyFree(primaries, progress);
-}
-}
+    void removeStagedKeys(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        if (new StagedKeys(primaries, staging, progress).removeAll() > 0) {
+            awaitLazyFree(primaries, progress);
+        }
+    }
 
     void warnOfLeftovers(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {

@@ -61,10 +61,10 @@ final class TargetPermissionProbe {
     }
 
     boolean restrictsKeys(TargetNode primary) {
-return !Objects.requireNonNull(nodes.get(primary)).canAccessAllKeys;
-}
+        return !Objects.requireNonNull(nodes.get(primary)).canAccessAllKeys;
+    }
 
-/** Whether no primary is known to refuse a command. */
+    /** Whether no primary is known to refuse a command. */
     boolean isPermitted(String... args) throws RetryLaterException, InterruptedException {
         for (NodePermissions node : nodes.values()) {
             if (node.findRefusals(List.of(RespCommand.of(args))).get(0) != null) {

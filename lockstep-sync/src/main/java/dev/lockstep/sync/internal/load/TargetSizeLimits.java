@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import java.nio.ByteBuffer;
@@ -113,9 +113,10 @@ final class TargetSizeLimits {
                     .accept("The files contain values larger than 1 MB. Cannot check whether " + primary.address()
                             + " accepts them, because it does not report " + MAX_BULK_LEN);
         } else if (limit >= 0 && length > limit) {
-            throw new OperatorNeededException(command.name() + " on the key '" + KeyText.abbreviate(Staging.finalNameOf(command.bytes(1)))
-                    + "' sends " + length + " bytes, but " + primary.address() + " accepts at most "
-                    + limit + " bytes. Raise its " + setting + ", or leave the key out with --exclude");
+            throw new OperatorNeededException(
+                    command.name() + " on the key '" + KeyText.abbreviate(Staging.finalNameOf(command.bytes(1)))
+                            + "' sends " + length + " bytes, but " + primary.address() + " accepts at most "
+                            + limit + " bytes. Raise its " + setting + ", or leave the key out with --exclude");
         }
     }
 }

@@ -2,7 +2,6 @@ package dev.lockstep.sync.internal.memory;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -15,6 +14,7 @@ import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.TargetKeyScan;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.topology.NodeAddress;
 import java.util.HashMap;
 import java.util.Locale;
@@ -98,7 +98,9 @@ public final class TargetMemory {
             TargetNodes primaries,
             CopyContext context,
             boolean allowsEviction,
-            boolean ignoresMemory, FitRequirement fit, boolean renamesKeys)
+            boolean ignoresMemory,
+            FitRequirement fit,
+            boolean renamesKeys)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
         this.context = context;
@@ -219,7 +221,9 @@ public final class TargetMemory {
             ServerFacts facts,
             MemoryEstimate estimate,
             long sumOfPeaks,
-            BacklogGrowth backlog, FreeMemory free) throws RetryLaterException, InterruptedException {
+            BacklogGrowth backlog,
+            FreeMemory free)
+            throws RetryLaterException, InterruptedException {
         if (estimate.minPeakBytes() > free.maxBytes && estimate.estimatedFinalBytes() <= free.estimatedBytes) {
             warn("The final data set would fit on the target, but its peak size while the AOF commands are replayed"
                     + " would not. Load the files into a larger spare server first, and then load that server's RDB"
@@ -272,8 +276,8 @@ public final class TargetMemory {
         return new FreeMemory(max - minUsed, max - estimatedUsed);
     }
 
-    private void warnOrRefuse(
-            ServerFacts facts, long minBytes, long estimatedBytes, long backlogBytes, FreeMemory free) throws RetryLaterException, InterruptedException {
+    private void warnOrRefuse(ServerFacts facts, long minBytes, long estimatedBytes, long backlogBytes, FreeMemory free)
+            throws RetryLaterException, InterruptedException {
         if (estimatedBytes <= Math.max(0, free.estimatedBytes)) {
             return;
         }
@@ -297,22 +301,24 @@ public final class TargetMemory {
     }
 
     private void reportDoubt(String text) throws RetryLaterException, InterruptedException {
-if (fit == FitRequirement.ALWAYS) {
-throw new OperatorNeededException(text + ". To try anyway, use --no-require-fit");
-}
-if (fit == FitRequirement.IF_DELETING && deletesKeys()) {
-throw new OperatorNeededException(text + ". The load deletes the target's keys first, so a failure would lose them. To take that risk, use --no-require-fit");
-}
-warn(text);
-}
+        if (fit == FitRequirement.ALWAYS) {
+            throw new OperatorNeededException(text + ". To try anyway, use --no-require-fit");
+        }
+        if (fit == FitRequirement.IF_DELETING && deletesKeys()) {
+            throw new OperatorNeededException(
+                    text
+                            + ". The load deletes the target's keys first, so a failure would lose them. To take that risk, use --no-require-fit");
+        }
+        warn(text);
+    }
 
-private boolean deletesKeys() throws RetryLaterException, InterruptedException {
-return switch (context.options().existing) {
-case WIPE -> primaries.keyCount() > MetadataKeys.LEASE_KEY_COUNT;
-case REPLACE -> new TargetSweep(primaries, SlotSets.all(), context.selection()).hasKeys();
-case FAIL, KEEP -> false;
-};
-}
+    private boolean deletesKeys() throws RetryLaterException, InterruptedException {
+        return switch (context.options().existing) {
+            case WIPE -> primaries.keyCount() > MetadataKeys.LEASE_KEY_COUNT;
+            case REPLACE -> new TargetSweep(primaries, SlotSets.all(), context.selection()).hasKeys();
+            case FAIL, KEEP -> false;
+        };
+    }
 
     static String advice(boolean suggestsEviction) {
         return "Raise its maxmemory, or select fewer keys"

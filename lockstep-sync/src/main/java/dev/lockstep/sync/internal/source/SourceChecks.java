@@ -47,12 +47,12 @@ public final class SourceChecks {
                         : "Lower repl-backlog-size to " + (suggestedBacklogBytes >> 10) + "kb, or raise")
                 + " maxmemory to more than " + (((usedBytes + backlogBytes) >> 20) + 1) + "mb";
         // It is only a warning if the backlog exists already, or if the server evicts anyway and can spare the memory.
-boolean hasBacklog = server.number("repl_backlog_active") == 1;
-boolean evictsAnyway = server.mayEvict() && server.number("evicted_keys") > 0;
-return Optional.of(
-ignored || hasBacklog || (evictsAnyway && (makesRoom || backlogBytes <= limitBytes / 100))
-? new Finding(Weight.WARNING, message, advice)
-: new Finding(Weight.FAILS, message, advice + ". To start anyway, add --ignore-source-memory"));
+        boolean hasBacklog = server.number("repl_backlog_active") == 1;
+        boolean evictsAnyway = server.mayEvict() && server.number("evicted_keys") > 0;
+        return Optional.of(
+                ignored || hasBacklog || (evictsAnyway && (makesRoom || backlogBytes <= limitBytes / 100))
+                        ? new Finding(Weight.WARNING, message, advice)
+                        : new Finding(Weight.FAILS, message, advice + ". To start anyway, add --ignore-source-memory"));
     }
 
     private static String describeWriteRefusal(ServerFacts server) {

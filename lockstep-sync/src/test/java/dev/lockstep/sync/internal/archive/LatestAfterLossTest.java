@@ -26,6 +26,7 @@ class LatestAfterLossTest {
     private Instant record(@Nullable String name, LossCandidate candidate, long remainingKeys) throws Exception {
         try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
             made.shard(0).snapshot("a").keys = 1_000;
+            made.moment();
             RecordedMoment before = made.moment();
             made.shard(0).write("DEL", "k").keys = remainingKeys;
             made.moment();
@@ -49,7 +50,7 @@ class LatestAfterLossTest {
         assertThatThrownBy(() -> LoadSource.fromPaths(List.of(folder)).findFiles(warning -> {}))
                 .hasMessageContaining("before-loss-1");
         assertThat(Restore.at(folder, latest).time()).isEqualTo(latest);
-assertThat(Restore.from(folder).latestDespiteLoss().time()).isEqualTo(latest);
+        assertThat(Restore.from(folder).latestDespiteLoss().time()).isEqualTo(latest);
 
         Backup.release(folder, "before-loss-1");
         assertThat(Restore.latest(folder).time()).isEqualTo(latest);
@@ -60,7 +61,7 @@ assertThat(Restore.from(folder).latestDespiteLoss().time()).isEqualTo(latest);
         record(null, LossCandidate.LAST, 1);
 
         assertThatThrownBy(() -> Restore.latest(folder))
-                .hasMessageContaining("--until " + MadeBackup.START.plusSeconds(1));
+                .hasMessageContaining("--until " + MadeBackup.START.plusSeconds(2));
     }
 
     @Test

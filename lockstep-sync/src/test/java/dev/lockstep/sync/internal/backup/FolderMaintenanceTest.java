@@ -3,7 +3,6 @@ package dev.lockstep.sync.internal.backup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import java.util.concurrent.atomic.AtomicInteger;
 import dev.lockstep.sync.internal.archive.ClosedFileUploader;
 import dev.lockstep.sync.internal.archive.MadeBackup;
 import java.io.IOException;
@@ -15,6 +14,7 @@ import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.DisabledOnOs;
 import org.junit.jupiter.api.condition.OS;
@@ -59,7 +59,7 @@ class FolderMaintenanceTest {
             MadeBackup.night(folder, MadeBackup.START.plus(Duration.ofDays(day)), null, "day" + day);
         }
         AtomicInteger capacity = new AtomicInteger(5);
-List<String> warnings = new ArrayList<>();
+        List<String> warnings = new ArrayList<>();
         try (MadeBackup made = new MadeBackup(folder, MadeBackup.START.plus(Duration.ofDays(34)))) {
             Clock clock = Clock.fixed(made.now, ZoneOffset.UTC);
             FolderMaintenance tidying = new FolderMaintenance(
@@ -67,7 +67,7 @@ List<String> warnings = new ArrayList<>();
                             made.archive, Duration.ofDays(1), clock, null, null, event -> {}, warnings::add),
                     made.log,
                     true,
-backup -> MadeBackup.files(folder, ".*rdb").size() <= capacity.get());
+                    backup -> MadeBackup.files(folder, ".*rdb").size() <= capacity.get());
             Path online = temp.resolve("online");
             List<String> upload = List.of("test", "-e", online.toString(), "-a");
             ClosedFileUploader uploader = new ClosedFileUploader(
@@ -80,11 +80,13 @@ backup -> MadeBackup.files(folder, ".*rdb").size() <= capacity.get());
             assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(5);
 
             capacity.set(4);
-tidying.onSlowUpload("slow");
-assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(4);
-assertThat(warnings).filteredOn(text -> text.contains("before it was uploaded")).hasSize(1);
+            tidying.onSlowUpload("slow");
+            assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(4);
+            assertThat(warnings)
+                    .filteredOn(text -> text.contains("before it was uploaded"))
+                    .hasSize(1);
 
-Files.createFile(online);
+            Files.createFile(online);
             tidying.runOnce(uploader);
             assertThat(MadeBackup.files(folder, ".*rdb")).hasSize(2);
         }
