@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -79,7 +78,7 @@ class VerifyIT {
         assertThat(run.code()).as(run.err()).isZero();
         assertThat(run.out()).isEqualTo("EQUAL: 3 keys compared, 0 different\n");
         assertThat(run.err()).containsPattern("\\d+ s  compared ");
-        Released.holds("verify-equal", verify("--json"));
+        assertThat(verify("--json").code()).isZero();
     }
 
     @Test
@@ -98,17 +97,44 @@ class VerifyIT {
         assertThat(some.code()).isEqualTo(3);
         assertThat(some.out()).contains("2 keys compared, 1 different");
         assertThat(verify("--match", "a").code()).isZero();
-        assertThat(verify("--databases", "1").code()).isZero();
+        assertThat(verify("--databases", "1").code()).isEqualTo(1);
     }
 
     @Test
-    void patternsThatMatchNothingAreTold() {
+    void aSelectionThatMatchesNothingIsNoSuccess() {
         Run run = verify("--match", "typo:*");
-        assertThat(run.code()).isZero();
-        assertThat(run.out()).contains("EQUAL: 0 keys compared", "No key in the source or target matches the patterns");
-        assertThat(verify("--match", "typo:*", "--fail-on-empty").code()).isEqualTo(1);
+        assertThat(run.code()).isEqualTo(1);
+        assertThat(run.out()).contains("UNSETTLED: 0 keys compared", "none of them is selected");
         assertThat(verify("--match", "typo:*", "--json").out()).contains("\"noKeyChosen\":true");
-        assertThat(verify("--match", "a", "--fail-on-empty").code()).isZero();
+        assertThat(verify("--databases", "7").code()).isEqualTo(1);
+        assertThat(verify("--match", "typo:*", "--member", "0/2").code()).isEqualTo(1);
+        assertThat(verify("--match", "typo:*", "--no-fail-on-empty").code()).isZero();
+    }
+
+    @Test
+    void emptyServersAndAnEmptyShareAreEqual() {
+        assertThat(verify("--match", "a", "--member", "0/2").out()).contains("EQUAL for --member 0/2: 0 keys");
+        source.primary().command("FLUSHALL");
+        target.primary().command("FLUSHALL");
+        assertThat(verify("--match", "a").code()).isZero();
+        assertThat(verify("--fail-on-empty").code()).isEqualTo(1);
+    }
+
+    @Test
+    void aSelectionIgnoresLibrariesThatOnlyTheTargetHas() {
+        String library = "#!lua name=other\nredis.register_function('other', function() return 1 end)";
+        try {
+            target.primary().command("FUNCTION", "LOAD", library);
+            assertThat(verify("--match", "a").code()).isZero();
+            assertThat(verify().code()).isEqualTo(3);
+
+            target.primary().command("FUNCTION", "FLUSH");
+            source.primary().command("FUNCTION", "LOAD", library);
+            assertThat(verify("--match", "a").code()).isEqualTo(3);
+        } finally {
+            source.primary().command("FUNCTION", "FLUSH");
+            target.primary().command("FUNCTION", "FLUSH");
+        }
     }
 
     @Test
@@ -130,7 +156,6 @@ class VerifyIT {
     void asJson() throws IOException {
         target.primary().command("DEL", "b");
         Run run = verify("--json", "--name", "1");
-        Released.holds("verify-different", run);
         assertThat(run.code()).as(run.err()).isEqualTo(3);
         assertThat(run.out().lines()).hasSize(1);
         JsonNode facts = JsonMapper.shared().readTree(run.out());

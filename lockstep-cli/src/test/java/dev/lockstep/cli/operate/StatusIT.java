@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Child;
-import dev.lockstep.cli.Released;
 import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -169,7 +168,6 @@ class StatusIT {
             while (line.contains("\"role\":null")) { // somebody has not answered yet
                 line = watch.line();
             }
-            Released.holds("status", line, "lagSeconds");
             assertThat(watch.end("INT")).isZero();
             assertThat(watch.err().lines())
                     .singleElement()
@@ -286,9 +284,7 @@ class StatusIT {
                 assertThat(run.out()).contains("ERROR: the sentinels cannot authorize a failover: NOQUORUM");
                 assertThat(run.code()).isEqualTo(3);
             });
-            assertThat(Run.of("status", group.uri()).code())
-                    .as("as it was released")
-                    .isZero();
+            assertThat(Run.of("status", group.uri()).code()).isEqualTo(3);
         }
     }
 
@@ -356,9 +352,7 @@ class StatusIT {
             nodes.get(2).kill();
             await().atMost(Duration.ofSeconds(30))
                     .untilAsserted(() -> assertFails(cluster, "ERROR: slots ", ": primary 127.0.0.1:" + dead));
-            assertThat(Run.of("status", cluster.uri()).code())
-                    .as("as it was released")
-                    .isZero();
+            assertThat(Run.of("status", cluster.uri()).code()).isEqualTo(3);
         }
     }
 
