@@ -206,7 +206,9 @@ class AbandonedSourceIT {
             assertThat(running.warnings).anyMatch(text -> text.startsWith("The backup is stale"));
         }
         assertThat(BackupState.staleReason(directory).orElseThrow()).contains("restart backup");
-        assertThat(Restore.latest(directory)
+        assertThatThrownBy(() -> Restore.latest(directory)).hasMessageContainingAll("stale", "--until latest");
+        assertThat(Restore.from(directory)
+                        .latestDespiteLoss()
                         .to(Deployment.parse(Copies.slow(target.uri())))
                         .check()
                         .warnings())

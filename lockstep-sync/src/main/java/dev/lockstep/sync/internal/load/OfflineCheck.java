@@ -99,7 +99,7 @@ final class OfflineCheck {
             warn(
                     searchCommand != null
                             ? SearchCommands.skippedWarning(searchCommand)
-                            : "The files contain the unknown command '" + KeyText.abbreviate(args.bytes(0))
+                            : "The files contain the unknown command '" + KeyText.excerpt(args.bytes(0))
                                     + "'. To load them, the target needs the same rename-command setting, or the"
                                     + " module that provides this command");
         } else if (command == ReplicatedCommand.SCRIPT_LOAD) {

@@ -141,7 +141,7 @@ final class OpaqueCommandForwarder {
         List<byte[]> keys = resolver.keysOf(args);
         if (keys.isEmpty()) {
             byte[] name = args.bytes(0);
-            throw new OperatorNeededException("the target does not recognize '" + KeyText.abbreviate(name)
+            throw new OperatorNeededException("the target does not recognize '" + KeyText.excerpt(name)
                     + "' as a command that operates on keys. If it is a renamed command, configure the same"
                     + " rename-command on the target. If it is a module command, load that module on the target");
         }
