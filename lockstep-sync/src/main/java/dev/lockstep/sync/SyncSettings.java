@@ -97,8 +97,8 @@ public final class SyncSettings {
     }
 
     /**
-     * Starts even if the replication backlog that a copy needs would fill the source's {@code maxmemory}, and eviction
-     * cannot make room for it. The source may then refuse writes. Off if not set.
+     * Starts even if the replication backlog that a copy needs would fill the source's {@code maxmemory}. The source may then
+     * evict keys or refuse writes. Off if not set.
      */
     public SyncSettings ignoreSourceMemory(boolean ignore) {
         return with(next -> next.ignoresSourceMemory = ignore);

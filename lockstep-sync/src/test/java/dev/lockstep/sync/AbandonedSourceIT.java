@@ -1,5 +1,6 @@
 package dev.lockstep.sync;
 
+import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -122,6 +123,10 @@ class AbandonedSourceIT {
                 "repl-diskless-sync-delay",
                 "2"); // the spool is read first
         try (Sync sync = settings.start()) {
+            assertThatThrownBy(() -> sync.awaitInStep(BOUND)).hasMessageContaining("has lost writes");
+        }
+        assertThat(target.primary().command("GET", "promoted")).isEqualTo("1");
+        try (Sync sync = settings.acceptLoss(Instant.now()).start()) {
             await().atMost(BOUND)
                     .failFast(() -> assertThat(target.primary().command("GET", "order:2"))
                             .isNotNull())

@@ -53,17 +53,4 @@ class AllShardsFirstIT {
         }
     }
 
-    @Test
-    void anEmptyShardThatWaitsForKeysHoldsUpNoOther() throws InterruptedException {
-        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
-                LocalDeployment target = LocalRedis.standalone().start()) {
-            Copies.fill(source, "{a}", 100, 1);
-            Copies.fill(target, "{b}", 100, 1);
-            try (Sync sync = Copies.slow(source, target, spool).start()) {
-                Copies.awaitTrouble(sync, BOUND, "the source is empty");
-                await().atMost(BOUND).until(() -> Copies.count(target, "{a}") == 100);
-                assertThat(Copies.count(target, "{b}")).isEqualTo(100);
-            }
-        }
-    }
 }

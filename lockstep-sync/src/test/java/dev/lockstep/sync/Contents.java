@@ -1,5 +1,6 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.lockstep.local.LocalDeployment;
@@ -57,8 +58,8 @@ public final class Contents {
                 node.ok("SELECT", Integer.toString(database));
             }
             List<String> keys =
-                    list(node.ok("KEYS", "*")).stream().map(this::text).toList();
-            for (int from = 0; from < keys.size(); from += TOGETHER) {
+                    list(node.ok("KEYS", "*")).stream().map(this::text).filter(key -> !key.equals(MetadataKeys.cutOverMarksKey())).toList();
+ for (int from = 0; from < keys.size(); from += TOGETHER) {
                 read(database, keys.subList(from, Math.min(from + TOGETHER, keys.size())), into);
             }
         }

@@ -65,8 +65,10 @@ class CutOverIT {
                             writer.send("RPUSH", "list:" + number, "element " + acknowledged[number]);
                             writer.flush();
                             acknowledged[number].incrementAndGet();
-                        }
-                    }
+ }
+ } catch (CompletionException e) {
+ assertThat(e).hasMessageContaining("NOREPLICAS");
+ }
                 });
                 threads.add(thread);
                 thread.start();

@@ -87,7 +87,7 @@ class CutOverOrderIT {
                 String fullCopies = Copies.fullCopies(old.primaries());
                 OrderedCutOver result = CutOverOrder.to(at(fresh)).give();
                 assertThat(result.cutOver().done()).isTrue();
-                assertThat(result.cutOver().held()).isPositive();
+                assertThat(result.cutOver().sourceClosed()).isTrue();
                 assertThat(result.verification().keys()).isEqualTo(300);
                 assertThat(sync.awaitOrderedCutOver(BOUND)).isPresent();
                 assertThat(Copies.fullCopies(old.primaries())).isEqualTo(fullCopies);
@@ -112,7 +112,7 @@ class CutOverOrderIT {
             assertThat(Contents.of(fresh, 1, 0)).isEqualTo(inUse);
 
             unpause(old);
-            try (Sync back = takingOrders(fresh, old)) {
+            try (Sync back = takingOrders(Copies.slow(fresh, old, spool).existing(Existing.REPLACE), Verify.between(at(fresh), at(old)))) {
                 assertThat(CutOverOrder.to(at(old)).give().cutOver().done()).isTrue();
                 assertThat(back.awaitOrderedCutOver(BOUND)).isPresent();
             }
@@ -139,7 +139,7 @@ class CutOverOrderIT {
                     Verify.between(at(source), at(target)).include("a:*").sharedTarget())) {
                 assertThatThrownBy(CutOverOrder.to(at(target))::give)
                         .hasMessageContaining("Specify --copy-name with one of: a");
-                CutOverOrder order = CutOverOrder.to(at(target)).copyName("a");
+                CutOverOrder order = CutOverOrder.to(at(target)).copyName("a").leaveSourceOpen(true);
                 target.primary().command("SET", "a:3", "wrong");
                 OrderedCutOver first = order.give();
                 assertThat(first.cutOver().done()).isFalse();
@@ -152,12 +152,14 @@ class CutOverOrderIT {
                 target.primary().command("DEL", "lockstep:ck:a:{1bz}"); // as the command advises
                 await().atMost(BOUND)
                         .until(() -> !"wrong".equals(target.primary().command("GET", "a:3")));
-                assertThat(order.comparePaused(true).give().cutOver().done()).isTrue();
+                CutOver end = order.comparePaused(true).give().cutOver();
+ assertThat(end.done()).isTrue();
+ assertThat(end.held()).isPositive();
                 assertThat(sync.awaitOrderedCutOver(BOUND)).isPresent();
             }
             SyncSettings next = Copies.slow(source, target, spool);
             assertThatThrownBy(next::start).as("a copy of all keys").hasMessageContaining("--overwrite-cut-over");
-            Copies.inStep(next.copyName("b").include("b:*"), BOUND).close();
+            Copies.inStep(next.copyName("b").include("b:*").failOnEmpty(false), BOUND).close();
         }
     }
 

@@ -147,6 +147,8 @@ class FaultsIT {
             }
             assertThat(other.primary().command("GET", "other")).isEqualTo("1");
             server.command("REPLICAOF", "NO", "ONE");
+            assertThatThrownBy(this::start).hasMessageContaining("--existing replace");
+            server.command("FLUSHALL");
             try (Sync sync = start()) {
                 Copies.awaitInStep(sync, BOUND);
                 goesOnAfter(sync);

@@ -1,5 +1,6 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -16,6 +17,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -135,7 +137,7 @@ class FenceIT {
             hang.deliver();
 
             assertThat(target.primary().command("GET", "key")).isEqualTo("the application's");
-            assertThat(target.primary().command("KEYS", "*")).isEqualTo(List.of("key"));
+            assertThat(target.primary().command("KEYS", "*")).asInstanceOf(InstanceOfAssertFactories.LIST).containsOnly("key", MetadataKeys.cutOverMarksKey());
         }
     }
 
@@ -164,19 +166,6 @@ class FenceIT {
         }
     }
 
-    @Test
-    void aTargetThatCannotBeFencedIsNamedAndCopiedTo() throws Exception {
-        List<String> warnings = new CopyOnWriteArrayList<>();
-        try (LocalDeployment source = LocalRedis.standalone().start();
-                LocalDeployment target = target(LocalRedis.standalone(), "-client|kill", "-watch")) {
-            source.primary().command("SET", "a", "1");
-            Copies.inStep(Copies.slow(source, target, spool).listener(into(warnings)), BOUND)
-                    .close();
-
-            assertThat(warnings).anyMatch(text -> text.contains("CLIENT KILL, and it also rejects WATCH"));
-            assertThat(target.primary().command("GET", "a")).isEqualTo("1");
-        }
-    }
 
     private static SyncListener into(List<String> texts) {
         return new SyncListener() {

@@ -135,11 +135,11 @@ class KeywiseIT {
                 LocalDeployment target = LocalRedis.standalone().start()) {
             Copies.fill(source, "key:", 300, 20);
             run(target, "SET stale 1", "SET key:1 other");
-            assertThat(between(source, target).preflight().findings())
+            assertThat(between(source, target).existing(Existing.REPLACE).preflight().findings())
                     .noneMatch(finding -> finding.weight() == Preflight.Weight.FAILS)
                     .anyMatch(finding -> finding.message()
                             .contains("copy key by key. Changed keys are detected with CLIENT TRACKING"));
-            try (Sync sync = between(source, target).start()) {
+            try (Sync sync = between(source, target).existing(Existing.REPLACE).start()) {
                 followsEveryKindOfChange(sync, source, target);
 
                 long scans = source.primary().calls("scan");
@@ -277,7 +277,7 @@ class KeywiseIT {
             run(source, "MSET in:secret 1 out 1", "SELECT 1", "SET in:1 1", "CONFIG SET maxmemory 1");
             run(target, "MSET out own in:stale 1");
             SyncSettings chosen =
-                    between(source, target).include("in:*").exclude("*secret").databases(Set.of(0));
+                    between(source, target).existing(Existing.REPLACE).include("in:*").exclude("*secret").databases(Set.of(0));
             try (Sync sync = chosen.keysPerSecond(1).start()) {
                 Awaitility.await().atMost(BOUND).until(() -> source.primary().calls("dump") > 0);
                 assertThat(sync.awaitInStep(Duration.ofMillis(500))).isFalse();

@@ -1,5 +1,6 @@
 package dev.lockstep.sync;
 
+import java.util.Objects;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -363,7 +364,7 @@ class LagIT {
     }
 
     @Test
-    void aLargeQueueCausesNoFullCopyAfterARestart() throws InterruptedException {
+    void aQueueThatIsTooLargeToRepairCausesAFullCopy() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             SyncSettings settings = Copies.slow(source, target, folder);
@@ -375,15 +376,15 @@ class LagIT {
 
             try (Sync sync = settings.start()) {
                 await(() ->
-                        Copies.count(target, "active") == 1 && sync.progress().isInStep());
+                        fullCopies(source) == 2 && Copies.count(target, "active") == 1 && sync.progress().isInStep());
             }
             assertThat(target.primary().command("LLEN", "queue")).isEqualTo(699L);
-            assertThat(fullCopies(source)).isOne();
+            assertThat(fullCopies(source)).isEqualTo(2);
         }
     }
 
     @Test
-    void withoutThePermissionToReadKeysItWarns() throws InterruptedException {
+    void withoutThePermissionToReadKeysALateWriteCausesAFullCopy() throws InterruptedException {
         try (LocalDeployment source = startWithReplica();
                 LocalDeployment target = startTarget(0);
                 Sync sync = Copies.inStep(Copies.slow(source, target, folder).listener(listener), BOUND)) {
@@ -394,7 +395,7 @@ class LagIT {
             awaitExpired(target);
             release.run();
 
-            await(() -> warnings.stream().anyMatch(text -> text.contains("+dump")));
+            await(() -> Objects.equals(source.primary().command("GET", "counter"), target.primary().command("GET", "counter")));
             Copies.awaitInStep(sync, BOUND);
         }
     }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
@@ -109,7 +110,8 @@ class OldSourceIT {
                         .isTrue();
             }
             LocalServer copy = target.primary();
-            assertThat(copy.command("DBSIZE")).isEqualTo(server.command("DBSIZE"));
+            copy.command("DEL", MetadataKeys.cutOverMarksKey());
+ assertThat(copy.command("DBSIZE")).isEqualTo(server.command("DBSIZE"));
             for (String stream : List.of("stream", "before:stream", "after:stream")) {
                 assertThat(copy.command("XRANGE", stream, "-", "+"))
                         .isEqualTo(server.command("XRANGE", stream, "-", "+"));

@@ -155,7 +155,7 @@ class SeveralSourcesIT {
                 assertThat(second.cutOver(BOUND, proof, step -> {}).done()).isTrue();
             }
             assertThat(Copies.fullCopies(two.primaries())).isEqualTo("sync_full:1");
-            assertThat(Copies.count(target, MetadataKeys.PREFIX)).isZero();
+            assertThat(Copies.count(target, MetadataKeys.PREFIX)).as("the marks").isOne();
         }
     }
 
@@ -182,13 +182,13 @@ class SeveralSourcesIT {
             assertThat(Copies.count(target, "")).isEqualTo(keys);
 
             target.primary().command(drop.replace("'", "").split(" ", -1));
-            Copies.inStep(intruder.copyName("b"), BOUND).close();
+            Copies.inStep(intruder.copyName("b").existing(Existing.REPLACE), BOUND).close();
             assertThat(Copies.count(target, "a:key:")).isZero();
 
             // If the first copy resumed from its old records, it would not bring its keys again.
             target.primary().command("HDEL", REGISTER, "copy:b");
             two.primary().command("FLUSHALL");
-            try (Sync again = Copies.inStep(copy("a", one, target), BOUND)) {
+            try (Sync again = Copies.inStep(copy("a", one, target).existing(Existing.REPLACE), BOUND)) {
                 awaitBoth(target);
                 Copies.awaitInStep(again, BOUND);
             }
@@ -316,7 +316,7 @@ class SeveralSourcesIT {
             writer.send("SET", MetadataKeys.named("b").largeValueTempKey(0), "half");
             writer.send("SET", "stale", "1");
             writer.flush();
-            SyncSettings named = Copies.slow(one, target, spool).copyName("a");
+            SyncSettings named = Copies.slow(one, target, spool).copyName("a").existing(Existing.REPLACE);
             Copies.inStep(named.exclude("b:*"), BOUND).close();
             assertThat(String.valueOf(target.primary().command("INFO", "keyspace")))
                     .contains("db1:keys=1,");

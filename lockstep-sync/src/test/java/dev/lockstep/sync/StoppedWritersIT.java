@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.SetArgs;
 import io.lettuce.core.api.sync.RedisCommands;
@@ -65,8 +66,12 @@ class StoppedWritersIT {
             commands.clientSetname(name);
             Runnable calls = () -> {
                 for (int i = 0; !stopped.get(); i++) {
-                    call.accept(commands, i);
-                    LockSupport.parkNanos(10_000_000);
+                    try {
+ call.accept(commands, i);
+ } catch (RedisCommandExecutionException e) {
+ assertThat(e).hasMessageContaining("NOREPLICAS"); // the cut-over has closed the source
+ }
+ LockSupport.parkNanos(10_000_000);
                 }
             };
             done = CompletableFuture.runAsync(calls, task -> new Thread(task).start());

@@ -147,7 +147,8 @@ class StreamsIT {
                     () -> verify(source, target).verdict() == VerifyResult.Verdict.EQUAL,
                     text -> {});
             assertThat(end.done()).isTrue();
-            assertThat(target.primary().command("KEYS", "*")).hasToString("[jobs]");
+            assertThat(Contents.of(target, 1, 0)).containsKey("0 jobs");
+ assertThat(target.primary().command("DBSIZE")).as("with the mark").isEqualTo(2L);
         }
     }
 

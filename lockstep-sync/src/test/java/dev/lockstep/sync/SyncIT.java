@@ -26,10 +26,10 @@ class SyncIT {
     Path spool;
 
     private Sync start(LocalDeployment source, LocalDeployment target) {
-        return Copies.between(source, target, spool).start();
-    }
+        return Copies.between(source, target, spool).existing(Existing.REPLACE).start();
+ }
 
-    static void assertEqual(LocalDeployment source, LocalDeployment target) {
+ static void assertEqual(LocalDeployment source, LocalDeployment target) {
         Awaitility.await().atMost(BOUND).ignoreExceptions().untilAsserted(() -> {
             Map<String, String> wanted = contents(source);
             Map<String, String> seen = contents(target);

@@ -98,8 +98,8 @@ class TargetIdentityIT {
                             other.sentinels().get(0).port(),
                             target.sentinels().get(0).port());
 
-            assertThatThrownBy(copyTo(uri).pinTarget(true)::start)
-                    .hasMessageContaining("--pin-target requires a single deployment");
+            assertThatThrownBy(copyTo(uri)::start)
+                    .hasMessageContaining("more than one deployment");
             assertThat(other.primary().command("DBSIZE")).isEqualTo(10L);
         }
     }
@@ -126,7 +126,7 @@ class TargetIdentityIT {
         try (LocalDeployment target = LocalRedis.standalone().start();
                 LocalDeployment other = LocalRedis.standalone().start();
                 LocalEndpoint address = LocalEndpoint.to(target.primary())) {
-            SyncSettings pinned = copyTo(address.uri()).pinTarget(true);
+            SyncSettings pinned = copyTo(address.uri());
             Copies.inStep(pinned, BOUND).close();
             Copies.fill(other, THEIR_KEYS, 10, 1);
             address.moveTo(other.primary());
@@ -134,21 +134,21 @@ class TargetIdentityIT {
             assertThatThrownBy(pinned::start)
                     .isInstanceOf(SyncException.class)
                     .hasMessageContainingAll(
-                            "is not the target that --pin-target recorded",
+                            "is not the target that this sync copied to before",
                             pinFile().toString());
             assertThat(pinned.preflight().obstacles())
                     .singleElement()
                     .asString()
-                    .contains("is not the target that --pin-target recorded");
+                    .contains("is not the target that this sync copied to before");
             assertThat(other.primary().command("DBSIZE")).isEqualTo(10L);
 
             Files.writeString(pinFile(), "");
             assertThatThrownBy(pinned::start)
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("Cannot read the --pin-target file");
+                    .hasMessageContaining("Cannot read the target's pin");
 
             Files.delete(pinFile());
-            Copies.inStep(pinned, BOUND).close();
+ Copies.inStep(pinned.existing(Existing.REPLACE), BOUND).close();
             assertThat(Copies.count(other, THEIR_KEYS)).isZero();
         }
     }
@@ -170,7 +170,7 @@ class TargetIdentityIT {
                 LocalEndpoint address = LocalEndpoint.to(target.primary())) {
             LocalServer first = target.primary();
             LocalServer second = replica.primary();
-            SyncSettings pinned = copyTo(address.uri()).pinTarget(true).existing(Existing.FAIL);
+            SyncSettings pinned = copyTo(address.uri()).existing(Existing.FAIL);
             Copies.inStep(pinned, BOUND).close();
 
             first.restart();
@@ -202,7 +202,7 @@ class TargetIdentityIT {
         try (LocalDeployment cluster = LocalRedis.cluster().replicas(0).start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             Copies.fill(cluster, "own:", 100, 1);
-            SyncSettings pinned = Copies.slow(cluster, target, spool).pinTarget(true);
+            SyncSettings pinned = Copies.slow(cluster, target, spool);
             new Members(pinned, 2).close();
             target.primary().restartEmpty();
 

@@ -146,8 +146,8 @@ public final class SyncCommand implements Callable<Integer> {
 
     @Option(
             names = "--ignore-source-memory",
-            description = "Start even if the replication backlog would fill the source's maxmemory and eviction"
-                    + " cannot make room. The source may then reject writes.",
+            description = "Start even if the replication backlog would fill the source's maxmemory."
+ + " The source may then evict keys or reject writes.",
             order = 14)
     private boolean ignoreSourceMemory;
 
@@ -296,7 +296,7 @@ public final class SyncCommand implements Callable<Integer> {
             return load(output);
         }
         common.rejectOptionsRequiring(
-                List.of("--salvage", "--allow-eviction", "--ignore-target-memory", "--require-fit", "--kept-keys"),
+                List.of("--salvage", "--allow-eviction", "--ignore-target-memory", "--require-fit", "--in-place", "--kept-keys"),
                 "--from file:PATH");
         if (existing == Existing.KEEP) {
             throw common.usageError("--existing keep works only with --from file:PATH or the restore command. To sync"

@@ -9,6 +9,7 @@ import dev.lockstep.sync.FileCheck;
 import dev.lockstep.sync.FolderCheck;
 import dev.lockstep.sync.Load;
 import dev.lockstep.sync.Member;
+import dev.lockstep.sync.Restore;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
@@ -178,17 +179,23 @@ public final class VerifyCommand implements Callable<Integer> {
 
     private ExitCode restoreAndCompare(Path files, LoadProgress progress, Output output) throws InterruptedException {
         Verify verify = common.validate(this::configureVerify);
-        Load load = common.validate(() -> Load.from(files)
-                .to(deployments.to())
-                .with(settings -> keys.applyTo(settings).lose(droppedFeatures)));
+        Load load = common.validate(() -> withSelection(Load.from(files).to(deployments.to())));
         FolderCheck check = readFolder(files, progress);
         boolean isRestorable = check.files().verdict().compareTo(FileCheck.Verdict.GAPS) <= 0;
         VerifyFacts compared = null;
         if (isRestorable) {
+            // The comparison is with the source as it is now, even if that has lost keys.
+            if (check.files().backup().isPresent()) {
+                load = withSelection(Restore.from(files).latestDespiteLoss().to(deployments.to()));
+            }
             load.listener(progress).run();
             compared = VerifyFacts.of(deployments, keys, member, compare(verify, output));
         }
         return reportFolder(files, check, compared, progress, output);
+    }
+
+    private Load withSelection(Load load) {
+        return load.with(settings -> keys.applyTo(settings).lose(droppedFeatures));
     }
 
     private ExitCode reportFolder(

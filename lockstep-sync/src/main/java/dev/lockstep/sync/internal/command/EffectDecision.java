@@ -19,7 +19,7 @@ public final class EffectDecision {
             "Start a new full copy. If the source uses this command again, choose a target that is not sharded";
 
     private static final String COPY_KEY_BY_KEY = "To copy without PSYNC, delete sync's progress keys (lockstep:ck:*,"
-            + " or lockstep:ck:NAME:* with --copy-name) from the target, and restart with --way key-by-key";
+            + " or lockstep:ck:NAME:* with --copy-name) from the target, and restart with --way key-by-key --existing replace";
 
     private EffectDecision() {}
 

@@ -101,15 +101,12 @@ public record CopyMethod(Kind kind, String refusal, boolean lacksReplicationId) 
                 new Finding(
                         Weight.FAILS,
                         "This sync was started with PSYNC and cannot be resumed key by key",
-                        "Omit --way to resume with PSYNC. To start over key by key, delete sync's progress keys (prefix '"
-                                + metadataKeys.prefix() + "') from the target");
+                        "Omit --way to resume with PSYNC. To start over key by key, " + metadataKeys.startOverAdvice());
             case PSYNC_REVOKED ->
                 new Finding(
                         Weight.FAILS,
                         "This sync was started with PSYNC, which the source now rejects (" + refusal + ")",
-                        "To resume, re-enable PSYNC. To start over key by key, delete sync's progress keys (prefix '"
-                                + metadataKeys.prefix()
-                                + "') from the target. A key-by-key copy does not preserve the order of writes or the atomicity of"
+                        "To resume, re-enable PSYNC. To start over key by key, " + metadataKeys.startOverAdvice() + ". A key-by-key copy does not preserve the order of writes or the atomicity of"
                                 + " transactions");
             case WRONG_PSYNC_NAME ->
                 new Finding(

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.preflight;
 
+import java.util.stream.Collectors;
 import dev.lockstep.sync.internal.server.WriteBlock;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.Preflight.Finding;
@@ -139,17 +140,17 @@ public final class CutOverChecks {
             // Downgrade the failure to a warning.
             return new Finding(Weight.WARNING, "A cut-over would fail. " + finding.message(), finding.advice());
         }
-        return refusal == null
-                ? finding
-                : new Finding(
-                        Weight.OK,
-                        "The source cannot pause writes (" + refusal
-                                + "), so lockstep cut-over will tell you when to stop the writers",
-                        "");
+        String closing = checkClosing(options.leavesSourceOpen).stream()
+                .map(obstacle -> ". A cut-over needs --leave-source-open. " + obstacle.message())
+                .collect(Collectors.joining());
+        String pausing = refusal == null
+                ? finding.message()
+                : "The source cannot pause writes (" + refusal + "), so lockstep cut-over will tell you when to stop the writers";
+        return new Finding(Weight.OK, pausing + closing, "");
     }
 
     /** Checks that the source can be closed to writes, and that nothing else needs it. */
-    List<Finding> checkClosing(boolean leavesSourceOpen) throws RetryLaterException, InterruptedException {
+    private List<Finding> checkClosing(boolean leavesSourceOpen) throws RetryLaterException, InterruptedException {
         if (leavesSourceOpen) {
             return List.of();
         }
@@ -229,7 +230,7 @@ public final class CutOverChecks {
                                     + " does not report command counts (INFO commandstats) or change counts"
                                     + " (rdb_changes_since_last_save), so sync cannot verify that writes have stopped",
                             "Cut over manually: stop the application, run lockstep verify, stop sync, and"
-                                    + " delete sync's metadata keys (lockstep:ck:*) on the target"));
+ + " delete sync's metadata keys (lockstep:ck:*) on the target"));
                 }
             }
         }

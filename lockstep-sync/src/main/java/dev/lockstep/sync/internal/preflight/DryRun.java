@@ -159,18 +159,18 @@ public final class DryRun {
         findings.addAll(memberConflicts);
         // A cut-over ends a copy and hands the target to the application. It leaves a mark there, which blocks a
         // restarted copy.
-        findings.addAll(startChecks.checkCutOverMarks());
-        findings.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
-        findings.addAll(checkTargetData(sourceSide, targetSide.storedRecord()));
+        List<Finding> conflicts = new ArrayList<>(startChecks.checkCutOverMarks());
+        conflicts.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
+        findings.addAll(conflicts);
+        if (new Preflight(conflicts).isClear()) { // otherwise its advice would mislead
+            findings.addAll(checkTargetData(sourceSide, targetSide.storedRecord()));
+        }
         if (storedRecord.shards().isEmpty() && !options.endsByCutOver) {
             findings.addAll(SelectionCheck.requireMatch(source, options));
         }
         findings.addAll(startChecks.checkMethodAndCutOver(method, sources));
         if (!options.endsByCutOver) {
-            CutOverChecks cutOver = new CutOverChecks(source, target, options);
-            findings.add(cutOver.predictCutOver());
-            cutOver.checkClosing(options.leavesSourceOpen)
-                    .forEach(finding -> findings.add(new Finding(Weight.WARNING, finding.message(), finding.advice())));
+            findings.add(new CutOverChecks(source, target, options).predictCutOver());
         }
         findings.addAll(TargetProbes.checkRestore(target, metadataKeys()));
         findings.addAll(TargetProbes.checkLibraries(source, target, options.selection));

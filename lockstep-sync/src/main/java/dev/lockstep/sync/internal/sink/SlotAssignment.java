@@ -88,8 +88,7 @@ public record SlotAssignment(String id, String sharedOptions, List<List<SlotRang
             throw new OperatorNeededException(
                     "Cannot parse the key " + metadataKeys.slotAssignmentKey()
                             + " on the target. Use the Lockstep version that wrote it. Or, to start a new full copy,"
-                            + " stop all sync processes and delete the keys with the prefix '"
-                            + metadataKeys.prefix() + "'",
+                            + " stop all sync processes, " + metadataKeys.startOverAdvice(),
                     e);
         }
     }
