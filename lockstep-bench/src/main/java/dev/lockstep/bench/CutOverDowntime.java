@@ -119,8 +119,8 @@ public final class CutOverDowntime {
         try (Application application = new Application()) {
             return byRequest ? cutOverByRequest(settings, application) : cutOverByRestart(settings, application);
         } finally {
- CutOverOrder.reopenSource(from, System.err::println);
- Servers.deleteRecursively(spool);
+            CutOverOrder.reopenSource(from, System.err::println);
+            Servers.deleteRecursively(spool);
         }
     }
 

@@ -1,8 +1,8 @@
 package dev.lockstep.bench;
 
-import dev.lockstep.sync.CutOverOrder;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.CutOverOrder;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.verify.Verify;
@@ -129,8 +129,8 @@ public final class CutOverPause {
             return result.paused().toNanos() / 1e6;
         } finally {
             stopped.set(true);
- CutOverOrder.reopenSource(from, System.err::println);
- source.primary().command("CLIENT", "UNPAUSE");
+            CutOverOrder.reopenSource(from, System.err::println);
+            source.primary().command("CLIENT", "UNPAUSE");
             load.join();
             Servers.deleteRecursively(spool);
         }

@@ -63,12 +63,16 @@ record HelpGroup(String heading, List<String> names) {
                 List.of(
                         group(COMMON, "--from --to --existing --spool --rate --dry-run --until-caught-up --config"),
                         group(KEY_SELECTION, KEY_OPTIONS),
-                        group("Cut-over", "--cut-over --compare-paused --writes-stopped --hold --leave-source-open --overwrite-cut-over"),
+                        group(
+                                "Cut-over",
+                                "--cut-over --compare-paused --writes-stopped --hold --leave-source-open --overwrite-cut-over"),
                         group(
                                 "Output and monitoring",
                                 "--json --interval --log --listen --token-file --verify-every --verify-rate"),
                         group("Replication", "--member --spool-size --way", PSYNC_OPTIONS),
-                        group("Data safety", "--accept-loss --pin-target --fail-on-empty --allow-unfenced-target --lose"),
+                        group(
+                                "Data safety",
+                                "--accept-loss --pin-target --fail-on-empty --allow-unfenced-target --lose"),
                         group("Loading files", "--salvage --kept-keys", MEMORY_OPTIONS));
             case "verify" ->
                 List.of(

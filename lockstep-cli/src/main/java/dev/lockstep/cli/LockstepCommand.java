@@ -1,6 +1,5 @@
 package dev.lockstep.cli;
 
-import dev.lockstep.client.Lockstep;
 import dev.lockstep.cli.data.BackupCommand;
 import dev.lockstep.cli.data.CutOverCommand;
 import dev.lockstep.cli.data.ReopenCommand;
@@ -48,7 +47,7 @@ final class LockstepCommand implements Callable<Integer> {
             SyncCommand.class,
             VerifyCommand.class,
             CutOverCommand.class,
- ReopenCommand.class,
+            ReopenCommand.class,
             BackupCommand.class,
             RestoreCommand.class,
             DrillCommand.class,

@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import java.time.Duration;
 import java.util.List;
+
 /**
  * The result of a cut-over, which ends a {@link Sync} so that the application can switch from the source to the target. Immutable.
  *
@@ -13,7 +14,8 @@ import java.util.List;
  * @param openAfterRestart the addresses of the closed source's servers that a restart would reopen, because their configuration could not
  *     be saved
  */
-public record CutOver(boolean done, Duration paused, Duration held, boolean sourceClosed, List<String> openAfterRestart) {
+public record CutOver(
+        boolean done, Duration paused, Duration held, boolean sourceClosed, List<String> openAfterRestart) {
 
     public CutOver {
         openAfterRestart = List.copyOf(openAfterRestart);

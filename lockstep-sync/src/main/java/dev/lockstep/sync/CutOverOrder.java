@@ -1,19 +1,19 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.server.WriteBlock;
-import java.util.List;
-import java.util.function.Consumer;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.sync.internal.copy.CutOverRequest;
 import dev.lockstep.sync.internal.copy.CutOverRequestSender;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.WriteBlock;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.NodeAddress;
 import java.time.Duration;
+import java.util.List;
 import java.util.UUID;
+import java.util.function.Consumer;
 
 /**
  * A request that a running copy, in any process, cut over: stop the source's writes, verify the target, and end. The request and its
@@ -38,7 +38,11 @@ public final class CutOverOrder {
     private final CutOverListener listener;
 
     private CutOverOrder(
-            Deployment target, MetadataKeys metadataKeys, CutOverRequest.Options options, boolean isHoldSet, CutOverListener listener) {
+            Deployment target,
+            MetadataKeys metadataKeys,
+            CutOverRequest.Options options,
+            boolean isHoldSet,
+            CutOverListener listener) {
         this.target = target;
         this.metadataKeys = metadataKeys;
         this.options = options;
@@ -65,7 +69,8 @@ public final class CutOverOrder {
      * @throws dev.lockstep.topology.TopologyException if the source cannot be reached
      * @throws SyncException if a primary cannot be reopened
      */
-    public static List<NodeAddress> reopenSource(Deployment source, Consumer<String> warnings) throws InterruptedException {
+    public static List<NodeAddress> reopenSource(Deployment source, Consumer<String> warnings)
+            throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess access = ServerAccess.open(source, threads, "lockstep-source")) {
             WriteBlock.Reopened reopened = WriteBlock.lift(access);
@@ -97,7 +102,11 @@ public final class CutOverOrder {
      */
     public CutOverOrder hold(Duration time) {
         CutOverRequest.Options next = new CutOverRequest.Options(
-                time, options.mayPause(), options.comparesPaused(), options.minQuietPeriod(), options.leavesSourceOpen());
+                time,
+                options.mayPause(),
+                options.comparesPaused(),
+                options.minQuietPeriod(),
+                options.leavesSourceOpen());
         return new CutOverOrder(target, metadataKeys, next, true, listener);
     }
 
@@ -109,7 +118,11 @@ public final class CutOverOrder {
     public CutOverOrder leaveSourceOpen(boolean open) {
         Duration defaultHold = open ? OPEN_SOURCE_HOLD : Duration.ZERO;
         return with(new CutOverRequest.Options(
-                isHoldSet ? options.hold() : defaultHold, options.mayPause(), options.comparesPaused(), options.minQuietPeriod(), open));
+                isHoldSet ? options.hold() : defaultHold,
+                options.mayPause(),
+                options.comparesPaused(),
+                options.minQuietPeriod(),
+                open));
     }
 
     /**
@@ -118,12 +131,17 @@ public final class CutOverOrder {
      */
     public CutOverOrder pause(boolean allowed) {
         return with(new CutOverRequest.Options(
-                options.hold(), allowed, options.comparesPaused(), options.minQuietPeriod(), options.leavesSourceOpen()));
+                options.hold(),
+                allowed,
+                options.comparesPaused(),
+                options.minQuietPeriod(),
+                options.leavesSourceOpen()));
     }
 
     /** Compares every key while the writes are paused or stopped, not just those that changed last. Off if not set. */
     public CutOverOrder comparePaused(boolean all) {
-        return with(new CutOverRequest.Options(options.hold(), options.mayPause(), all, options.minQuietPeriod(), options.leavesSourceOpen()));
+        return with(new CutOverRequest.Options(
+                options.hold(), options.mayPause(), all, options.minQuietPeriod(), options.leavesSourceOpen()));
     }
 
     /**
@@ -132,7 +150,11 @@ public final class CutOverOrder {
      */
     public CutOverOrder quiet(Duration minQuietPeriod) {
         return with(new CutOverRequest.Options(
-                options.hold(), options.mayPause(), options.comparesPaused(), minQuietPeriod, options.leavesSourceOpen()));
+                options.hold(),
+                options.mayPause(),
+                options.comparesPaused(),
+                minQuietPeriod,
+                options.leavesSourceOpen()));
     }
 
     private CutOverOrder with(CutOverRequest.Options newOptions) {

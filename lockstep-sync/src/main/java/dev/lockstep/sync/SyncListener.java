@@ -19,7 +19,6 @@ public interface SyncListener {
      */
     default void replaces(long minKeyCount) {}
 
-
     /**
      * The source has something that is not a key and cannot be copied, such as a search index. The copy goes on without it.
      *

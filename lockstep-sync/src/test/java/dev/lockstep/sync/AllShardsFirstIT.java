@@ -1,7 +1,6 @@
 package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -52,5 +51,4 @@ class AllShardsFirstIT {
             }
         }
     }
-
 }

@@ -1,25 +1,26 @@
 package dev.lockstep.sync;
 
-import java.time.Instant;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
-import dev.lockstep.local.LocalDeployment;
-import org.junit.jupiter.api.io.TempDir;
-import java.util.List;
-import org.junit.jupiter.api.Tag;
-import dev.lockstep.local.LocalServer;
-import java.util.stream.Stream;
-import java.util.ArrayList;
-import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.provider.ValueSource;
-import org.junit.jupiter.params.ParameterizedTest;
-import java.time.Duration;
-import dev.lockstep.local.LocalRedis;
 import java.nio.file.Path;
-import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Assertions;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** After a cut-over, neither a late writer nor a repeated command loses a write. */
 @Tag("long")
@@ -43,7 +44,8 @@ class ClosedSourceIT {
 
     private static List<Object> settingsOf(LocalDeployment deployment) {
         return deployment.dataNodes().stream()
-                .flatMap(node -> Stream.of("min-replicas-to-write", "min-replicas-max-lag").map(name -> node.command("CONFIG", "GET", name)))
+                .flatMap(node -> Stream.of("min-replicas-to-write", "min-replicas-max-lag")
+                        .map(name -> node.command("CONFIG", "GET", name)))
                 .toList();
     }
 
@@ -59,14 +61,18 @@ class ClosedSourceIT {
             assertThatThrownBy(() -> settings.start().close()).hasMessageContaining("--overwrite-cut-over");
             assertThat(target.primary().command("GET", "revenue")).isEqualTo("150");
 
-            Copies.inStep(settings.existing(Existing.FAIL).overwriteCutOver(Instant.now()), BOUND).close();
+            Copies.inStep(settings.existing(Existing.FAIL).overwriteCutOver(Instant.now()), BOUND)
+                    .close();
             assertThat(target.primary().command("GET", "revenue")).isEqualTo("100");
         }
     }
 
     @Test
     void theSourceStaysClosedThroughARestartAndAFailoverUntilItIsReopened() throws InterruptedException {
-        try (LocalDeployment source = LocalRedis.sentinel().replicas(1).downAfter(Duration.ofSeconds(30)).start();
+        try (LocalDeployment source = LocalRedis.sentinel()
+                        .replicas(1)
+                        .downAfter(Duration.ofSeconds(30))
+                        .start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             LocalServer primary = source.primary();
             LocalServer replica = source.replicas().get(0);
@@ -82,12 +88,14 @@ class ClosedSourceIT {
             assertThat(result.openAfterRestart()).isEmpty();
             assertThat(result.held()).isZero();
             assertThat(primary.command("GET", "key")).isEqualTo("1");
-            assertThat(replica.command("CONFIG", "GET", "min-replicas-to-write")).isEqualTo(List.of("min-replicas-to-write", "1000000"));
+            assertThat(replica.command("CONFIG", "GET", "min-replicas-to-write"))
+                    .isEqualTo(List.of("min-replicas-to-write", "1000000"));
             primary.kill();
             primary.restart();
             rejectsWrites(primary);
 
-            assertThat(CutOverOrder.reopenSource(Deployment.parse(source.uri()), Assertions::fail)).hasSize(2);
+            assertThat(CutOverOrder.reopenSource(Deployment.parse(source.uri()), Assertions::fail))
+                    .hasSize(2);
 
             assertThat(settingsOf(source)).isEqualTo(before);
             primary.kill();
@@ -132,10 +140,12 @@ class ClosedSourceIT {
             List<String> steps = new ArrayList<>();
 
             try (Sync sync = Copies.inStep(settings, BOUND)) {
-                assertThatThrownBy(() -> sync.cutOver(Duration.ZERO, () -> true, steps::add)).hasMessageContaining("--leave-source-open");
+                assertThatThrownBy(() -> sync.cutOver(Duration.ZERO, () -> true, steps::add))
+                        .hasMessageContaining("--leave-source-open");
             }
             assertThat(steps).noneMatch(step -> step.contains("Pausing"));
-            assertThat(settings.endsByCutOver(true).preflight().obstacles().toString()).contains("--leave-source-open");
+            assertThat(settings.endsByCutOver(true).preflight().obstacles().toString())
+                    .contains("--leave-source-open");
 
             assertThat(cutOver(settings.leaveSourceOpen(true)).sourceClosed()).isFalse();
             source.primary().command("CLIENT", "UNPAUSE");
@@ -152,7 +162,10 @@ class ClosedSourceIT {
             CutOver result = cutOver(Copies.slow(source, target, spool));
 
             rejectsWrites(source.primary());
-            assertThat(result.openAfterRestart()).singleElement().asString().endsWith(":" + source.primary().port());
+            assertThat(result.openAfterRestart())
+                    .singleElement()
+                    .asString()
+                    .endsWith(":" + source.primary().port());
         }
     }
 
@@ -163,9 +176,11 @@ class ClosedSourceIT {
                 Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
             List<Object> before = settingsOf(source);
             LocalServer last = source.primary(KeySlot.COUNT - 1);
-            Proof revokesThePermission = () -> "OK".equals(last.command("ACL", "SETUSER", "default", "-config", "+config|get"));
+            Proof revokesThePermission =
+                    () -> "OK".equals(last.command("ACL", "SETUSER", "default", "-config", "+config|get"));
 
-            assertThatThrownBy(() -> sync.cutOver(Duration.ZERO, revokesThePermission, line -> {})).hasMessageContaining("NOPERM");
+            assertThatThrownBy(() -> sync.cutOver(Duration.ZERO, revokesThePermission, line -> {}))
+                    .hasMessageContaining("NOPERM");
 
             assertThat(settingsOf(source)).isEqualTo(before);
             Copies.fill(source, "order:", 20, 1);

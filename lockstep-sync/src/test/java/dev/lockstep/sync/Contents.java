@@ -1,11 +1,11 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.key.MetadataKeys;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.RespSocket;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -57,9 +57,11 @@ public final class Contents {
             if (database > 0) {
                 node.ok("SELECT", Integer.toString(database));
             }
-            List<String> keys =
-                    list(node.ok("KEYS", "*")).stream().map(this::text).filter(key -> !key.equals(MetadataKeys.cutOverMarksKey())).toList();
- for (int from = 0; from < keys.size(); from += TOGETHER) {
+            List<String> keys = list(node.ok("KEYS", "*")).stream()
+                    .map(this::text)
+                    .filter(key -> !key.equals(MetadataKeys.cutOverMarksKey()))
+                    .toList();
+            for (int from = 0; from < keys.size(); from += TOGETHER) {
                 read(database, keys.subList(from, Math.min(from + TOGETHER, keys.size())), into);
             }
         }

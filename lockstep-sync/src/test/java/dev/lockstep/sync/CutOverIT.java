@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.awaitility.Awaitility;
@@ -65,10 +66,10 @@ class CutOverIT {
                             writer.send("RPUSH", "list:" + number, "element " + acknowledged[number]);
                             writer.flush();
                             acknowledged[number].incrementAndGet();
- }
- } catch (CompletionException e) {
- assertThat(e).hasMessageContaining("NOREPLICAS");
- }
+                        }
+                    } catch (CompletionException e) {
+                        assertThat(e).hasMessageContaining("NOREPLICAS");
+                    }
                 });
                 threads.add(thread);
                 thread.start();

@@ -112,7 +112,8 @@ class CutOverOrderIT {
             assertThat(Contents.of(fresh, 1, 0)).isEqualTo(inUse);
 
             unpause(old);
-            try (Sync back = takingOrders(Copies.slow(fresh, old, spool).existing(Existing.REPLACE), Verify.between(at(fresh), at(old)))) {
+            try (Sync back = takingOrders(
+                    Copies.slow(fresh, old, spool).existing(Existing.REPLACE), Verify.between(at(fresh), at(old)))) {
                 assertThat(CutOverOrder.to(at(old)).give().cutOver().done()).isTrue();
                 assertThat(back.awaitOrderedCutOver(BOUND)).isPresent();
             }
@@ -153,13 +154,14 @@ class CutOverOrderIT {
                 await().atMost(BOUND)
                         .until(() -> !"wrong".equals(target.primary().command("GET", "a:3")));
                 CutOver end = order.comparePaused(true).give().cutOver();
- assertThat(end.done()).isTrue();
- assertThat(end.held()).isPositive();
+                assertThat(end.done()).isTrue();
+                assertThat(end.held()).isPositive();
                 assertThat(sync.awaitOrderedCutOver(BOUND)).isPresent();
             }
             SyncSettings next = Copies.slow(source, target, spool);
             assertThatThrownBy(next::start).as("a copy of all keys").hasMessageContaining("--overwrite-cut-over");
-            Copies.inStep(next.copyName("b").include("b:*").failOnEmpty(false), BOUND).close();
+            Copies.inStep(next.copyName("b").include("b:*").failOnEmpty(false), BOUND)
+                    .close();
         }
     }
 

@@ -101,7 +101,7 @@ class ExistingIT {
                 LocalDeployment target = LocalRedis.standalone().start()) {
             source.primary().command("SET", "key", "value");
             target.primary().command("SET", "extra", "1");
- copy(settings(source, target).existing(Existing.REPLACE));
+            copy(settings(source, target).existing(Existing.REPLACE));
             SyncIT.assertEqual(source, target);
             assertThat(target.primary().calls("FLUSHALL")).isZero();
         }

@@ -1,12 +1,12 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.key.MetadataKeys;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -15,9 +15,9 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.assertj.core.api.InstanceOfAssertFactories;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -137,7 +137,9 @@ class FenceIT {
             hang.deliver();
 
             assertThat(target.primary().command("GET", "key")).isEqualTo("the application's");
-            assertThat(target.primary().command("KEYS", "*")).asInstanceOf(InstanceOfAssertFactories.LIST).containsOnly("key", MetadataKeys.cutOverMarksKey());
+            assertThat(target.primary().command("KEYS", "*"))
+                    .asInstanceOf(InstanceOfAssertFactories.LIST)
+                    .containsOnly("key", MetadataKeys.cutOverMarksKey());
         }
     }
 
@@ -165,7 +167,6 @@ class FenceIT {
             assertThat(Copies.count(target, "*permit")).isZero();
         }
     }
-
 
     private static SyncListener into(List<String> texts) {
         return new SyncListener() {

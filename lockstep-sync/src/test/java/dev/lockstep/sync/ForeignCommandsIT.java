@@ -160,7 +160,10 @@ class ForeignCommandsIT {
             for (Object key : (List<?>) target.primary().command("KEYS", "lockstep:ck:*")) {
                 target.primary().command("DEL", (String) key);
             }
-            try (Sync sync = copy(between, target).way(Way.KEY_BY_KEY).existing(Existing.REPLACE).start()) {
+            try (Sync sync = copy(between, target)
+                    .way(Way.KEY_BY_KEY)
+                    .existing(Existing.REPLACE)
+                    .start()) {
                 Copies.awaitInStep(sync, BOUND);
                 SyncIT.assertEqual(source, target);
             }

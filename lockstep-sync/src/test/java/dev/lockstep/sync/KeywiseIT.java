@@ -1,6 +1,5 @@
 package dev.lockstep.sync;
 
-import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -16,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -135,7 +135,10 @@ class KeywiseIT {
                 LocalDeployment target = LocalRedis.standalone().start()) {
             Copies.fill(source, "key:", 300, 20);
             run(target, "SET stale 1", "SET key:1 other");
-            assertThat(between(source, target).existing(Existing.REPLACE).preflight().findings())
+            assertThat(between(source, target)
+                            .existing(Existing.REPLACE)
+                            .preflight()
+                            .findings())
                     .noneMatch(finding -> finding.weight() == Preflight.Weight.FAILS)
                     .anyMatch(finding -> finding.message()
                             .contains("copy key by key. Changed keys are detected with CLIENT TRACKING"));
@@ -276,8 +279,11 @@ class KeywiseIT {
             Copies.fill(source, "in:", 100, 10);
             run(source, "MSET in:secret 1 out 1", "SELECT 1", "SET in:1 1", "CONFIG SET maxmemory 1");
             run(target, "MSET out own in:stale 1");
-            SyncSettings chosen =
-                    between(source, target).existing(Existing.REPLACE).include("in:*").exclude("*secret").databases(Set.of(0));
+            SyncSettings chosen = between(source, target)
+                    .existing(Existing.REPLACE)
+                    .include("in:*")
+                    .exclude("*secret")
+                    .databases(Set.of(0));
             try (Sync sync = chosen.keysPerSecond(1).start()) {
                 Awaitility.await().atMost(BOUND).until(() -> source.primary().calls("dump") > 0);
                 assertThat(sync.awaitInStep(Duration.ofMillis(500))).isFalse();

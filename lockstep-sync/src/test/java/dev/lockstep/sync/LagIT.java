@@ -1,6 +1,5 @@
 package dev.lockstep.sync;
 
-import java.util.Objects;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
@@ -22,6 +21,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.Executors;
@@ -375,8 +375,9 @@ class LagIT {
             run(source, "LMOVE queue active LEFT RIGHT");
 
             try (Sync sync = settings.start()) {
-                await(() ->
-                        fullCopies(source) == 2 && Copies.count(target, "active") == 1 && sync.progress().isInStep());
+                await(() -> fullCopies(source) == 2
+                        && Copies.count(target, "active") == 1
+                        && sync.progress().isInStep());
             }
             assertThat(target.primary().command("LLEN", "queue")).isEqualTo(699L);
             assertThat(fullCopies(source)).isEqualTo(2);
@@ -395,7 +396,8 @@ class LagIT {
             awaitExpired(target);
             release.run();
 
-            await(() -> Objects.equals(source.primary().command("GET", "counter"), target.primary().command("GET", "counter")));
+            await(() -> Objects.equals(
+                    source.primary().command("GET", "counter"), target.primary().command("GET", "counter")));
             Copies.awaitInStep(sync, BOUND);
         }
     }

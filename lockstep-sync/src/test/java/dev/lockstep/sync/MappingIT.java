@@ -88,7 +88,8 @@ class MappingIT {
             Copies.fill(source, "old:", 200, 5);
             Copies.fill(source, "other:", 50, 5);
             Copies.fill(target, "new:stale:", 50, 5);
-            SyncSettings settings = Copies.slow(source, target, spool).mapPrefix("old:", "new:").existing(Existing.REPLACE);
+            SyncSettings settings =
+                    Copies.slow(source, target, spool).mapPrefix("old:", "new:").existing(Existing.REPLACE);
             try (Sync sync = Copies.inStep(settings, BOUND)) {
                 writer.send("RPUSH", "old:{a}list", "3", "1", "2");
                 writer.send("RENAME", "old:{a}list", "other:{a}list");

@@ -1,11 +1,11 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.key.MetadataKeys;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
@@ -111,7 +111,7 @@ class OldSourceIT {
             }
             LocalServer copy = target.primary();
             copy.command("DEL", MetadataKeys.cutOverMarksKey());
- assertThat(copy.command("DBSIZE")).isEqualTo(server.command("DBSIZE"));
+            assertThat(copy.command("DBSIZE")).isEqualTo(server.command("DBSIZE"));
             for (String stream : List.of("stream", "before:stream", "after:stream")) {
                 assertThat(copy.command("XRANGE", stream, "-", "+"))
                         .isEqualTo(server.command("XRANGE", stream, "-", "+"));

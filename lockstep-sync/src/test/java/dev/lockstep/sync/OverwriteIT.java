@@ -1,21 +1,22 @@
 package dev.lockstep.sync;
 
-import org.junit.jupiter.api.io.TempDir;
-import java.util.Set;
-import dev.lockstep.topology.Deployment;
-import org.junit.jupiter.params.provider.EnumSource;
-import java.time.Duration;
-import dev.lockstep.local.LocalRedis;
-import java.util.List;
-import org.junit.jupiter.api.Tag;
-import java.nio.file.Path;
-import org.junit.jupiter.api.Test;
-import dev.lockstep.local.LocalDeployment;
-import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Set;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /** With default settings, a copy destroys nothing in its target, and does not succeed without copying anything. */
 @Tag("long")
@@ -36,13 +37,19 @@ class OverwriteIT {
 
     /** A start and a dry run refuse alike. */
     private static void isRefused(SyncSettings settings, String... words) throws InterruptedException {
-        assertThatThrownBy(() -> copy(settings)).isInstanceOf(SyncException.class).hasMessageContainingAll(words);
+        assertThatThrownBy(() -> copy(settings))
+                .isInstanceOf(SyncException.class)
+                .hasMessageContainingAll(words);
         assertThat(settings.preflight().obstacles().toString()).contains(words);
     }
 
     private static void loadLibrary(LocalDeployment into, String name) {
         assumeFalse(into.serverVersion().contains("6.2"), "Requires functions");
-        into.primary().command("FUNCTION", "LOAD", "#!lua name=" + name + "\nredis.register_function('" + name + "', function() return 1 end)");
+        into.primary()
+                .command(
+                        "FUNCTION",
+                        "LOAD",
+                        "#!lua name=" + name + "\nredis.register_function('" + name + "', function() return 1 end)");
     }
 
     private static String libraries(LocalDeployment of) {
@@ -65,7 +72,8 @@ class OverwriteIT {
     @Test
     void aCopyResumesAfterTheServerWithItsRecordsHasRestartedEmpty() throws InterruptedException {
         try (LocalDeployment source = server();
-                LocalDeployment target = LocalRedis.cluster().shards(2).replicas(0).start()) {
+                LocalDeployment target =
+                        LocalRedis.cluster().shards(2).replicas(0).start()) {
             Copies.fill(source, "order:", 100, 1);
             SyncSettings settings = Copies.slow(source, target, spool);
             copy(settings);
@@ -133,7 +141,8 @@ class OverwriteIT {
             loadLibrary(target, "theirs");
             source.primary().command("SET", "order:1", "1");
 
-            try (Sync sync = Copies.inStep(Copies.slow(source, target, spool).way(way).include("order:*"), BOUND)) {
+            try (Sync sync =
+                    Copies.inStep(Copies.slow(source, target, spool).way(way).include("order:*"), BOUND)) {
                 assertThat(libraries(target)).contains("ours", "theirs");
                 source.primary().command("FUNCTION", "FLUSH");
                 source.primary().command("SET", "order:2", "1");

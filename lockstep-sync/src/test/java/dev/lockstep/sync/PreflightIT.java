@@ -51,7 +51,8 @@ class PreflightIT {
             there.send("SET", "extra", "1");
             there.flush();
             Map<String, String> before = Contents.of(target, 1, 0);
-            SyncSettings settings = settings(source.uri() + Copies.SLOW, target.uri() + Copies.SLOW).existing(Existing.REPLACE);
+            SyncSettings settings = settings(source.uri() + Copies.SLOW, target.uri() + Copies.SLOW)
+                    .existing(Existing.REPLACE);
             Preflight preflight = settings.preflight();
             assertThat(texts(preflight, Preflight.Weight.FAILS))
                     .containsExactly(

@@ -224,7 +224,8 @@ class PromotionIT {
                             .toList());
 
             target.primary().command("SET", "new", "1");
-            Copies.inStep(Copies.slow(target, source, spool).existing(Existing.REPLACE), BOUND).close();
+            Copies.inStep(Copies.slow(target, source, spool).existing(Existing.REPLACE), BOUND)
+                    .close();
             assertThat(data(source)).isEqualTo(data(target)).containsKey("0 new");
         }
     }
@@ -415,7 +416,12 @@ class PromotionIT {
             Map<String, String> written = data(source);
             Copies.fill(target, "stale:", 10_000, 10); // their removal outlasts the timeout for a stalled copy
             try (Sync sync = takingOrders(
-                    Copies.slow(source, target, spool).keysPerSecond(500).existing(Existing.REPLACE).start(), source, target)) {
+                    Copies.slow(source, target, spool)
+                            .keysPerSecond(500)
+                            .existing(Existing.REPLACE)
+                            .start(),
+                    source,
+                    target)) {
                 await().atMost(BOUND).until(() -> Copies.count(target, "key:") == 500);
                 source.primary().kill();
                 FutureTask<PromotionResult> second = new FutureTask<>(() -> run(Promotion.of(at(target))));

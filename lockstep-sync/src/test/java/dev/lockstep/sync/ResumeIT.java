@@ -1,6 +1,5 @@
 package dev.lockstep.sync;
 
-import java.time.Instant;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -13,6 +12,7 @@ import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import org.awaitility.Awaitility;

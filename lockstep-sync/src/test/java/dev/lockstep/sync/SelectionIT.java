@@ -143,7 +143,8 @@ class SelectionIT {
             }
             writer.flush();
             Map<String, String> own = Map.of("2 key", "string until -1: own");
-            SyncSettings settings = settings(source, target).databases(Set.of(0, 1)).existing(Existing.REPLACE);
+            SyncSettings settings =
+                    settings(source, target).databases(Set.of(0, 1)).existing(Existing.REPLACE);
             try (Sync sync = settings.start()) {
                 Copies.awaitInStep(sync, BOUND);
                 assertSelected(source, target, settings.selection(), own);

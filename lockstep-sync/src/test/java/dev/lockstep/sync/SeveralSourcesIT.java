@@ -155,7 +155,9 @@ class SeveralSourcesIT {
                 assertThat(second.cutOver(BOUND, proof, step -> {}).done()).isTrue();
             }
             assertThat(Copies.fullCopies(two.primaries())).isEqualTo("sync_full:1");
-            assertThat(Copies.count(target, MetadataKeys.PREFIX)).as("the marks").isOne();
+            assertThat(Copies.count(target, MetadataKeys.PREFIX))
+                    .as("the marks")
+                    .isOne();
         }
     }
 
@@ -182,7 +184,8 @@ class SeveralSourcesIT {
             assertThat(Copies.count(target, "")).isEqualTo(keys);
 
             target.primary().command(drop.replace("'", "").split(" ", -1));
-            Copies.inStep(intruder.copyName("b").existing(Existing.REPLACE), BOUND).close();
+            Copies.inStep(intruder.copyName("b").existing(Existing.REPLACE), BOUND)
+                    .close();
             assertThat(Copies.count(target, "a:key:")).isZero();
 
             // If the first copy resumed from its old records, it would not bring its keys again.

@@ -26,7 +26,12 @@ class SharedPauseIT {
     Path spool;
 
     private Sync copy(String name, LocalDeployment source, LocalDeployment target) throws InterruptedException {
-        return Copies.inStep(Copies.slow(source, target, spool).copyName(name).include(name + ":*").leaveSourceOpen(true), BOUND);
+        return Copies.inStep(
+                Copies.slow(source, target, spool)
+                        .copyName(name)
+                        .include(name + ":*")
+                        .leaveSourceOpen(true),
+                BOUND);
     }
 
     private static LocalDeployment source() {

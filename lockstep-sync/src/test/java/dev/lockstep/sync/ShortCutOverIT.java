@@ -104,7 +104,8 @@ class ShortCutOverIT {
                     task -> new Thread(task).start());
             AtomicLong readBefore = new AtomicLong();
             try {
-                try (Sync sync = Copies.slow(source, target, spool).leaveSourceOpen(true).start()) {
+                try (Sync sync =
+                        Copies.slow(source, target, spool).leaveSourceOpen(true).start()) {
                     CutOver end = cutOver(sync, source, target, PAUSING, () -> readBefore.set(keysRead(source)));
                     assertThat(end.done()).as(results.toString()).isTrue();
                     assertThat(readBefore.get()).isGreaterThan(5_000);
@@ -112,7 +113,9 @@ class ShortCutOverIT {
                     assertThat(results).singleElement().matches(result -> result.keys() >= 5_000);
                 }
                 assertThat(Contents.of(target, 1, 0)).isEqualTo(Contents.of(source, 1, 0));
-                assertThat(Copies.count(target, MetadataKeys.PREFIX)).as("the mark").isOne();
+                assertThat(Copies.count(target, MetadataKeys.PREFIX))
+                        .as("the mark")
+                        .isOne();
             } finally {
                 over.set(true);
                 source.primaries().forEach(primary -> primary.command("CLIENT", "UNPAUSE"));

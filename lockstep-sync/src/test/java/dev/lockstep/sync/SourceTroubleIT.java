@@ -32,7 +32,11 @@ class SourceTroubleIT {
 
     private Sync start(String source, String target) throws InterruptedException {
         return Copies.inStep(
-                Sync.from(Deployment.parse(source)).to(Deployment.parse(target)).spool(spool).existing(Existing.REPLACE), BOUND);
+                Sync.from(Deployment.parse(source))
+                        .to(Deployment.parse(target))
+                        .spool(spool)
+                        .existing(Existing.REPLACE),
+                BOUND);
     }
 
     private static void load(LocalDeployment deployment, String library, String function) {

@@ -1,7 +1,5 @@
 package dev.lockstep.sync;
 
-import java.time.Instant;
-import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -11,6 +9,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -19,6 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A standby keeps the writes that its source has lost. */
 class StandbyIT {
@@ -71,7 +71,8 @@ class StandbyIT {
     @ParameterizedTest
     @EnumSource(names = {"PSYNC", "KEY_BY_KEY"})
     void aRestartFromAnOlderSnapshotStopsTheCopy(Way way) throws InterruptedException {
-        try (LocalDeployment source = LocalRedis.standalone().config("appendonly", "no").start();
+        try (LocalDeployment source =
+                        LocalRedis.standalone().config("appendonly", "no").start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             LocalServer server = source.primary();
             Copies.fill(source, "order:", 100, 1);
@@ -92,8 +93,11 @@ class StandbyIT {
     @ParameterizedTest
     @CsvSource({"PSYNC, yes", "KEY_BY_KEY, yes", "PSYNC, no", "KEY_BY_KEY, no"})
     void aRestartThatLosesNothingNeedsNoConsent(Way way, String appendOnly) throws InterruptedException {
-        try (LocalDeployment source = LocalRedis.standalone().config("appendonly", appendOnly).start();
-                LocalDeployment target = LocalRedis.standalone().config("hash-max-listpack-entries", "2").start()) {
+        try (LocalDeployment source =
+                        LocalRedis.standalone().config("appendonly", appendOnly).start();
+                LocalDeployment target = LocalRedis.standalone()
+                        .config("hash-max-listpack-entries", "2")
+                        .start()) {
             LocalServer server = source.primary();
             Copies.fill(source, "order:", 100, 1);
             try (Sync sync = Copies.inStep(Copies.slow(source, target, spool).way(way), BOUND)) {
@@ -104,7 +108,8 @@ class StandbyIT {
                     server.command("XADD", "stream", "*", "n", "" + i);
                 }
                 server.command("RPUSH", "list", "last");
-                await().atMost(BOUND).until(() -> target.primary().command("EXISTS", "list").equals(1L));
+                await().atMost(BOUND)
+                        .until(() -> target.primary().command("EXISTS", "list").equals(1L));
                 Copies.awaitInStep(sync, BOUND);
                 server.command("SAVE");
 
@@ -124,7 +129,15 @@ class StandbyIT {
 
     @Tag("long")
     @ParameterizedTest
-    @ValueSource(strings = {"SET string new", "HSET hash a 2", "RPUSH list b", "ZADD scores 2 a", "XADD stream 2-1 a 1", "SET added 1"})
+    @ValueSource(
+            strings = {
+                "SET string new",
+                "HSET hash a 2",
+                "RPUSH list b",
+                "ZADD scores 2 a",
+                "XADD stream 2-1 a 1",
+                "SET added 1"
+            })
     void oneWriteMissingFromAnAppendOnlyFileStopsTheCopy(String write) throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
@@ -176,14 +189,14 @@ class StandbyIT {
             assertThat(Copies.count(target, "order:")).isEqualTo(2_000);
             assertThat(settings.preflight().obstacles().toString()).contains(" has lost writes", "--accept-loss");
             SyncSettings accepting = settings.acceptLoss(Instant.now());
- assertThat(accepting.preflight().obstacles()).isEmpty();
+            assertThat(accepting.preflight().obstacles()).isEmpty();
 
- try (Sync sync = Copies.inStep(accepting, BOUND)) {
+            try (Sync sync = Copies.inStep(accepting, BOUND)) {
                 SyncIT.assertEqual(source, target);
                 source.primary().restartEmpty();
                 awaitRefusal(sync, "has lost writes");
- }
- isRefused(accepting, "has lost writes");
+            }
+            isRefused(accepting, "has lost writes");
             assertThat(Copies.count(target, "order:")).isEqualTo(1_500);
         }
     }
@@ -251,9 +264,9 @@ class StandbyIT {
             server.command("CONFIG", "SET", "repl-backlog-ttl", "1"); // then it forgets that it was promoted
             await().atMost(BOUND).until(() -> !replicationId(source).equals(replicationId));
             isRefused(settings, "an earlier run found that");
- assertThat(Copies.count(target, "order:")).isEqualTo(100);
- }
- }
+            assertThat(Copies.count(target, "order:")).isEqualTo(100);
+        }
+    }
 
     private static String replicationId(LocalDeployment of) {
         return String.valueOf(of.primary().command("INFO", "replication"))

@@ -266,7 +266,9 @@ class StartChecksIT {
             assertThat(plain.preflight().toString()).contains("will tell you when to stop the writers");
             assertThat(obstacles(cutOver.writesStopped(true))).isEmpty();
             assertThat(obstacles(between(uncounted.uri(), target.uri())
-                            .endsByCutOver(true).leaveSourceOpen(true).writesStopped(true)))
+                            .endsByCutOver(true)
+                            .leaveSourceOpen(true)
+                            .writesStopped(true)))
                     .singleElement()
                     .asString()
                     .contains("INFO commandstats");

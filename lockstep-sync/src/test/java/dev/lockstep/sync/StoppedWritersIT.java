@@ -67,11 +67,11 @@ class StoppedWritersIT {
             Runnable calls = () -> {
                 for (int i = 0; !stopped.get(); i++) {
                     try {
- call.accept(commands, i);
- } catch (RedisCommandExecutionException e) {
- assertThat(e).hasMessageContaining("NOREPLICAS"); // the cut-over has closed the source
- }
- LockSupport.parkNanos(10_000_000);
+                        call.accept(commands, i);
+                    } catch (RedisCommandExecutionException e) {
+                        assertThat(e).hasMessageContaining("NOREPLICAS"); // the cut-over has closed the source
+                    }
+                    LockSupport.parkNanos(10_000_000);
                 }
             };
             done = CompletableFuture.runAsync(calls, task -> new Thread(task).start());

@@ -148,7 +148,7 @@ class StreamsIT {
                     text -> {});
             assertThat(end.done()).isTrue();
             assertThat(Contents.of(target, 1, 0)).containsKey("0 jobs");
- assertThat(target.primary().command("DBSIZE")).as("with the mark").isEqualTo(2L);
+            assertThat(target.primary().command("DBSIZE")).as("with the mark").isEqualTo(2L);
         }
     }
 

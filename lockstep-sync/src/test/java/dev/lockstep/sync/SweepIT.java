@@ -42,8 +42,11 @@ class SweepIT {
     }
 
     private void copy(LocalDeployment source, LocalDeployment target) throws InterruptedException {
-        try (Sync sync =
-                Sync.from(patient(source)).to(patient(target)).spool(folder).existing(Existing.REPLACE).start()) {
+        try (Sync sync = Sync.from(patient(source))
+                .to(patient(target))
+                .spool(folder)
+                .existing(Existing.REPLACE)
+                .start()) {
             Copies.awaitInStep(sync, BOUND);
         }
     }

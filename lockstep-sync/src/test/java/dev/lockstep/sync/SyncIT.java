@@ -27,9 +27,9 @@ class SyncIT {
 
     private Sync start(LocalDeployment source, LocalDeployment target) {
         return Copies.between(source, target, spool).existing(Existing.REPLACE).start();
- }
+    }
 
- static void assertEqual(LocalDeployment source, LocalDeployment target) {
+    static void assertEqual(LocalDeployment source, LocalDeployment target) {
         Awaitility.await().atMost(BOUND).ignoreExceptions().untilAsserted(() -> {
             Map<String, String> wanted = contents(source);
             Map<String, String> seen = contents(target);

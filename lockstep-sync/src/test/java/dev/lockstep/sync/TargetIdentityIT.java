@@ -98,8 +98,7 @@ class TargetIdentityIT {
                             other.sentinels().get(0).port(),
                             target.sentinels().get(0).port());
 
-            assertThatThrownBy(copyTo(uri)::start)
-                    .hasMessageContaining("more than one deployment");
+            assertThatThrownBy(copyTo(uri)::start).hasMessageContaining("more than one deployment");
             assertThat(other.primary().command("DBSIZE")).isEqualTo(10L);
         }
     }
@@ -148,7 +147,7 @@ class TargetIdentityIT {
                     .hasMessageContaining("Cannot read the target's pin");
 
             Files.delete(pinFile());
- Copies.inStep(pinned.existing(Existing.REPLACE), BOUND).close();
+            Copies.inStep(pinned.existing(Existing.REPLACE), BOUND).close();
             assertThat(Copies.count(other, THEIR_KEYS)).isZero();
         }
     }

@@ -32,7 +32,6 @@ class WhoseDataIT {
             public void replaces(long atLeast) {
                 reported.add("replaces " + atLeast);
             }
-
         });
     }
 
@@ -49,7 +48,6 @@ class WhoseDataIT {
     private static Object get(LocalDeployment deployment, String key) {
         return deployment.primary().command("GET", key);
     }
-
 
     @Test
     void whatAnotherSourceBroughtIsProtectedAsAnyOtherKey() throws InterruptedException {
@@ -68,11 +66,10 @@ class WhoseDataIT {
             assertThat(reported).isEmpty();
 
             copy(settings(other, target).existing(Existing.REPLACE));
- assertThat(reported).containsExactly("replaces 2");
+            assertThat(reported).containsExactly("replaces 2");
             SyncIT.assertEqual(other, target);
         }
     }
-
 
     @Test
     void anEmptySourceEmptiesTheTargetIfThatIsWanted() throws InterruptedException {
@@ -83,7 +80,6 @@ class WhoseDataIT {
             assertThat(get(target, "key")).isNull();
         }
     }
-
 
     @Test
     void aCopyBackToItsOwnSourceIsRefusedAndTheFirstGoesOn(@TempDir Path other) throws InterruptedException {
@@ -109,7 +105,7 @@ class WhoseDataIT {
             a.primary().command("CLIENT", "UNPAUSE");
             b.primary().command("INCR", "n");
             copy(Copies.slow(b, a, other).existing(Existing.REPLACE));
- assertThat(get(a, "n")).as("the way back after a cut-over").isEqualTo("2");
+            assertThat(get(a, "n")).as("the way back after a cut-over").isEqualTo("2");
         }
     }
 

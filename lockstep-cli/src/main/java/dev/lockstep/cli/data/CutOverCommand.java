@@ -30,7 +30,7 @@ import picocli.CommandLine.Option;
             "Requires a running sync, which can be on another host. Sync compares source and target while writes"
                     + " continue. It then pauses writes on the source (or asks you to stop the writers, if the source"
                     + " cannot pause), rechecks the recently changed keys, and closes the source to writes. This"
- + " command shows the progress and reports when to switch.",
+                    + " command shows the progress and reports when to switch.",
             "Ctrl-C cancels the cut-over, and sync keeps running.",
             "If the source is down, use --source-lost to fail over to the target. This works even if sync is not"
                     + " running, and reports the time up to which writes were replicated. If the failover is"
@@ -166,7 +166,9 @@ public final class CutOverCommand implements Callable<Integer> {
     }
 
     private int promote(Output output) throws Exception {
-        common.rejectOptions(List.of("--leave-source-open", "--hold", "--no-pause", "--quiet-for", "--compare-paused"), "--source-lost");
+        common.rejectOptions(
+                List.of("--leave-source-open", "--hold", "--no-pause", "--quiet-for", "--compare-paused"),
+                "--source-lost");
         Promotion promotion = common.validate(
                 () -> (copyName == null ? Promotion.of(to) : Promotion.of(to).copyName(copyName))
                         .dryRun(dryRun)
@@ -204,7 +206,8 @@ public final class CutOverCommand implements Callable<Integer> {
 
     private CutOverOrder buildRequest() {
         CutOverOrder request = CutOverOrder.to(to)
-                .leaveSourceOpen(release.leavesOpen()).hold(release.hold())
+                .leaveSourceOpen(release.leavesOpen())
+                .hold(release.hold())
                 .pause(!noPause)
                 .quiet(quietPeriod)
                 .comparePaused(comparePaused);

@@ -1,12 +1,12 @@
 package dev.lockstep.cli.data;
 
-import java.util.List;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.topology.Deployment;
 import java.time.Duration;
+import java.util.List;
 import java.util.Locale;
 
 /**
@@ -25,7 +25,10 @@ record CutOverFacts(
         String to,
         boolean cutOver,
         long pausedMillis,
-        long heldMillis, boolean sourceClosed, List<String> openAfterRestart, VerifyFacts verification) {
+        long heldMillis,
+        boolean sourceClosed,
+        List<String> openAfterRestart,
+        VerifyFacts verification) {
 
     /**
      * Summarizes a finished cut-over.
@@ -40,7 +43,9 @@ record CutOverFacts(
                 to.toString(),
                 outcome.done(),
                 outcome.paused().toMillis(),
-                outcome.held().toMillis(), outcome.sourceClosed(), outcome.openAfterRestart(),
+                outcome.held().toMillis(),
+                outcome.sourceClosed(),
+                outcome.openAfterRestart(),
                 VerifyFacts.of(result.source(), to.toString(), byPattern, result.verification()));
     }
 
@@ -67,18 +72,20 @@ record CutOverFacts(
 
     private void printSourceState(Output output) {
         if (!sourceClosed) {
-            output.line(heldMillis == 0
-                    ? "The source is not paused. Any further writes to it will not reach the target."
-                    : "Writes on the source have been paused for " + formatMillis(pausedMillis)
-                            + " and stay paused for another " + formatMillis(heldMillis)
-                            + ". After that, the source accepts writes again, and they will not reach the target.");
+            output.line(
+                    heldMillis == 0
+                            ? "The source is not paused. Any further writes to it will not reach the target."
+                            : "Writes on the source have been paused for " + formatMillis(pausedMillis)
+                                    + " and stay paused for another " + formatMillis(heldMillis)
+                                    + ". After that, the source accepts writes again, and they will not reach the target.");
             return;
         }
         output.line("The source is closed: it answers reads, and rejects writes with NOREPLICAS. To undo that, run: "
                 + Output.commandName() + " reopen '" + from + "'");
         if (!openAfterRestart.isEmpty()) {
-            output.line("A restart would reopen " + String.join(", ", openAfterRestart)
-                    + ", whose configuration could not be saved. Shut the source down once the application has switched.");
+            output.line(
+                    "A restart would reopen " + String.join(", ", openAfterRestart)
+                            + ", whose configuration could not be saved. Shut the source down once the application has switched.");
         }
     }
 

@@ -1,11 +1,12 @@
 package dev.lockstep.cli.data;
 
-import picocli.CommandLine.TypeConversionException;
-import java.time.OffsetDateTime;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.OffsetDateTime;
 import java.time.format.DateTimeParseException;
 import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.TypeConversionException;
+
 /**
  * Parses the time with which an option names one event, such as a cut-over. It takes only a fixed time in the past, so that the option
  * cannot apply to a later event if it stays in a service's configuration.
@@ -25,8 +26,9 @@ class EventTimeConverter implements ITypeConverter<Instant> {
         } catch (DateTimeParseException e) {
             // reported below
         }
-        throw new TypeConversionException("'" + text + "' is not the time of a past event, such as 2027-01-05T03:24:29Z."
-                + " Run sync without this option, and pass the time that its message names");
+        throw new TypeConversionException(
+                "'" + text + "' is not the time of a past event, such as 2027-01-05T03:24:29Z."
+                        + " Run sync without this option, and pass the time that its message names");
     }
 
     /** Also takes {@code always}. */

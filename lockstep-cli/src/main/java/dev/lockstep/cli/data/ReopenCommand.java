@@ -1,20 +1,21 @@
 package dev.lockstep.cli.data;
 
-import picocli.CommandLine.Parameters;
-import dev.lockstep.topology.Deployment;
-import picocli.CommandLine.Command;
-import org.slf4j.event.Level;
-import dev.lockstep.sync.CutOverOrder;
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.DeploymentConverter;
+import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.sync.CutOverOrder;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NodeAddress;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
-import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.cli.shared.DeploymentConverter;
 import java.util.stream.Collectors;
+import org.slf4j.event.Level;
+import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
-import dev.lockstep.cli.shared.CommonOptions;
-import java.util.ArrayList;
-import dev.lockstep.cli.shared.ExitCode;
+import picocli.CommandLine.Parameters;
+
 /** {@code lockstep reopen}: lets a source that a cut-over has closed accept writes again. */
 @Command(
         name = "reopen",

@@ -1,9 +1,10 @@
 package dev.lockstep.cli.data;
 
-import org.jspecify.annotations.Nullable;
 import java.time.Duration;
-import picocli.CommandLine.Option;
 import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
 /** The options that decide what becomes of the source's writes after a cut-over. */
 final class SourceReleaseOptions {
 

@@ -88,7 +88,10 @@ public final class SyncCommand implements Callable<Integer> {
             "--cut-over",
             "--compare-paused",
             "--writes-stopped",
-            "--hold", "--leave-source-open", "--allow-unfenced-target", "--overwrite-cut-over",
+            "--hold",
+            "--leave-source-open",
+            "--allow-unfenced-target",
+            "--overwrite-cut-over",
             "--listen",
             "--verify-every",
             "--verify-rate");
@@ -129,8 +132,8 @@ public final class SyncCommand implements Callable<Integer> {
             paramLabel = "WHAT",
             description =
                     "What a new copy does if the target already has keys: fail (refuse to start), replace (overwrite"
- + " them, and delete those that are not in the source), wipe (first empty the target) or keep (when"
- + " loading files, add only the missing keys). Default: fail.",
+                            + " them, and delete those that are not in the source), wipe (first empty the target) or keep (when"
+                            + " loading files, add only the missing keys). Default: fail.",
             order = 10)
     private Existing existing = Existing.FAIL;
 
@@ -147,15 +150,16 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--ignore-source-memory",
             description = "Start even if the replication backlog would fill the source's maxmemory."
- + " The source may then evict keys or reject writes.",
+                    + " The source may then evict keys or reject writes.",
             order = 14)
     private boolean ignoreSourceMemory;
 
     @Option(
             names = "--accept-loss",
             paramLabel = "TIME",
-            description = "Follow a source that has lost writes, and remove them from the target too. TIME is the one in"
-                    + " sync's error message, and accepts no later loss. For a cache, 'always' accepts every loss.",
+            description =
+                    "Follow a source that has lost writes, and remove them from the target too. TIME is the one in"
+                            + " sync's error message, and accepts no later loss. For a cache, 'always' accepts every loss.",
             converter = EventTimeConverter.OrAlways.class,
             order = 15)
     private Instant acceptLoss = Instant.EPOCH;
@@ -175,7 +179,8 @@ public final class SyncCommand implements Callable<Integer> {
             negatable = true,
             fallbackValue = "true",
             defaultValue = "true",
-            description = "Refuse a new copy, and a cut-over, if the source has keys but none is selected. Default: on.",
+            description =
+                    "Refuse a new copy, and a cut-over, if the source has keys but none is selected. Default: on.",
             order = 15)
     private boolean failOnEmpty;
 
@@ -247,7 +252,7 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--cut-over",
             description = "Complete a migration: once the target has caught up, compare it with the source, close"
- + " the source to writes, and end the sync. Exits with 0 if the application can switch,"
+                    + " the source to writes, and end the sync. Exits with 0 if the application can switch,"
                     + " or 3 if the data differs.",
             order = 21)
     private boolean cutOver;
@@ -296,7 +301,13 @@ public final class SyncCommand implements Callable<Integer> {
             return load(output);
         }
         common.rejectOptionsRequiring(
-                List.of("--salvage", "--allow-eviction", "--ignore-target-memory", "--require-fit", "--in-place", "--kept-keys"),
+                List.of(
+                        "--salvage",
+                        "--allow-eviction",
+                        "--ignore-target-memory",
+                        "--require-fit",
+                        "--in-place",
+                        "--kept-keys"),
                 "--from file:PATH");
         if (existing == Existing.KEEP) {
             throw common.usageError("--existing keep works only with --from file:PATH or the restore command. To sync"
@@ -304,8 +315,10 @@ public final class SyncCommand implements Callable<Integer> {
                     + " to overwrite the target and delete its extra keys");
         }
         validateMemberOptions();
-        SyncSettings settings = common.validate(() ->
-                applyOptions(Sync.from(deployments.from()).to(deployments.to())).member(member).pinTarget(pinTarget));
+        SyncSettings settings =
+                common.validate(() -> applyOptions(Sync.from(deployments.from()).to(deployments.to()))
+                        .member(member)
+                        .pinTarget(pinTarget));
         // The address and token of the HTTP server; empty without --listen.
         Optional<Access> access = common.validate(serviceOptions::httpAccess);
         Verify verify = common.validate(() -> newVerify().rate(serviceOptions.verifyRate()));
@@ -338,7 +351,7 @@ public final class SyncCommand implements Callable<Integer> {
         common.rejectOptions(
                 DEPLOYMENT_ONLY_OPTIONS,
                 "--from file:PATH; the option applies only to a sync from a" + " running server");
-        
+
         Load load = common.validate(() -> Load.from(deployments.files().toArray(Path[]::new))
                 .to(deployments.to())
                 .with(this::applyOptions)
@@ -358,7 +371,10 @@ public final class SyncCommand implements Callable<Integer> {
                 .bytesPerSecond(rate.bytes())
                 .ignoreSourceMemory(ignoreSourceMemory)
                 .acceptLoss(acceptLoss)
-                .failOnEmpty(failOnEmpty).allowUnfencedTarget(allowUnfencedTarget).leaveSourceOpen(release.leavesOpen()).existing(existing)
+                .failOnEmpty(failOnEmpty)
+                .allowUnfencedTarget(allowUnfencedTarget)
+                .leaveSourceOpen(release.leavesOpen())
+                .existing(existing)
                 .endsByCutOver(cutOver)
                 .writesStopped(writesStopped)
                 .lose(droppedFeatures)
@@ -367,7 +383,7 @@ public final class SyncCommand implements Callable<Integer> {
         for (NodePsync each : psyncCommandAt) {
             settings = settings.psyncCommand(each.node(), each.name());
         }
-        
+
         if (overwriteCutOver != null) {
             settings = settings.overwriteCutOver(overwriteCutOver);
         }
@@ -416,7 +432,8 @@ public final class SyncCommand implements Callable<Integer> {
         return serviceOptions.isUnattended() && !untilCaughtUp && !cutOver;
     }
 
-    private ExitCode copy(Sync sync, SyncService service, Verify verify, SyncRateTracker rates, SyncLog log, Output output)
+    private ExitCode copy(
+            Sync sync, SyncService service, Verify verify, SyncRateTracker rates, SyncLog log, Output output)
             throws InterruptedException {
         Duration verifyInterval = serviceOptions.verifyEvery();
         if (verifyInterval != null) {
@@ -438,7 +455,8 @@ public final class SyncCommand implements Callable<Integer> {
                     + (member.isOnly() ? "" : " for the hash slots assigned to --member " + member)
                     + ". To copy later writes, run sync again.");
         }
-        // With --cut-over, the copy has caught up, so cut over now. Otherwise report the ordered cut-over, if there was one.
+        // With --cut-over, the copy has caught up, so cut over now. Otherwise report the ordered cut-over, if there was
+        // one.
         return cutOver
                 ? cutOver(sync, output)
                 : cutOverResult.map(end -> report(end, output)).orElse(ExitCode.OK);
@@ -472,7 +490,7 @@ public final class SyncCommand implements Callable<Integer> {
                 boolean caughtUp;
                 do {
                     onProgress.accept(sync.progress());
-                    
+
                     caughtUp = sync.awaitInStep(pollInterval);
                 } while (!caughtUp);
                 show.accept(rates.summarize(sync.progress()));

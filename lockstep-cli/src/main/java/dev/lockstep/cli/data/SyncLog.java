@@ -31,7 +31,6 @@ final class SyncLog implements SyncListener, CutOverListener {
     /** Null until the copy has begun. Confined to the command's thread. */
     private @Nullable Sync sync;
 
-    
     private volatile boolean keyByKey;
 
     SyncLog(Output output, boolean logEnabled) {
@@ -73,7 +72,6 @@ final class SyncLog implements SyncListener, CutOverListener {
         printMessage("The target already has " + (targetKeyCount < 100_000 ? "" : "at least ")
                 + Plural.of(targetKeyCount, "key") + ". Keys that are not in the source will be deleted.");
     }
-
 
     /** Called if the source is copied by reading its keys instead of by PSYNC. */
     @Override
@@ -118,7 +116,6 @@ final class SyncLog implements SyncListener, CutOverListener {
                 || now.applied() > withProblem.applied()
                 || now.snapshotBytes() > withProblem.snapshotBytes();
     }
-
 
     /** Logs where the next start continues. */
     void logResumePoint(Path spool) {

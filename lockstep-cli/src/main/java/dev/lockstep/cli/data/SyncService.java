@@ -1,13 +1,13 @@
 package dev.lockstep.cli.data;
 
-import dev.lockstep.topology.TopologyException;
-import dev.lockstep.sync.SyncException;
-import dev.lockstep.topology.Message;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Sync;
+import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncMeters;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.verify.Verify;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.TopologyException;
 import dev.lockstep.watch.Access;
 import dev.lockstep.watch.CopyServer;
 import dev.lockstep.watch.CopyState;
@@ -25,7 +25,6 @@ import org.jspecify.annotations.Nullable;
 final class SyncService implements AutoCloseable {
     private static final SyncProgress NOT_STARTED = new SyncProgress(Duration.ZERO, List.of());
 
-    
     private static final Duration RETRY_INTERVAL = Duration.ofSeconds(30);
 
     private final SyncRateTracker rates;
@@ -57,7 +56,8 @@ final class SyncService implements AutoCloseable {
     /** Whether a restart cannot be expected to cure this failure. */
     static boolean needsOperator(RuntimeException failure) {
         return switch (failure) {
-            case SyncException e -> !e.serverWasNotReady() && !Thread.currentThread().isInterrupted();
+            case SyncException e ->
+                !e.serverWasNotReady() && !Thread.currentThread().isInterrupted();
             case TopologyException e -> e.kind() == TopologyException.Kind.AMBIGUOUS;
             default -> false;
         };
@@ -74,7 +74,9 @@ final class SyncService implements AutoCloseable {
         stopReason = reason;
         if (isNew) {
             log.error(reason + ". Nothing is being copied. This process stays up and not ready"
-                    + (hasRun ? " until you restart it" : ", and tries again every " + RETRY_INTERVAL.toSeconds() + " s"));
+                    + (hasRun
+                            ? " until you restart it"
+                            : ", and tries again every " + RETRY_INTERVAL.toSeconds() + " s"));
         }
         sync = null;
         Thread.sleep(hasRun ? Long.MAX_VALUE : RETRY_INTERVAL.toMillis());
@@ -98,8 +100,22 @@ final class SyncService implements AutoCloseable {
         Sync running = sync;
         Message reason = stopReason;
         if (reason != null) {
-            return new SyncProgress(Duration.ZERO, List.of(new SyncProgress.Lane(
-                    "", SyncProgress.Phase.CONNECTING, 0, -1, 0, 0, 0, 0, 0, reason.toString(), false, reason, false)));
+            return new SyncProgress(
+                    Duration.ZERO,
+                    List.of(new SyncProgress.Lane(
+                            "",
+                            SyncProgress.Phase.CONNECTING,
+                            0,
+                            -1,
+                            0,
+                            0,
+                            0,
+                            0,
+                            0,
+                            reason.toString(),
+                            false,
+                            reason,
+                            false)));
         }
         return running == null ? NOT_STARTED : running.progress();
     }

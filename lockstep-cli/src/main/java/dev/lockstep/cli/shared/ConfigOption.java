@@ -177,7 +177,9 @@ public final class ConfigOption {
             return switch (value.toLowerCase(Locale.ROOT)) {
                 case "true", "yes", "on" -> List.of("--" + entry.key());
                 case "false", "no", "off" ->
- argument instanceof OptionSpec option && option.negatable() ? List.of("--" + entry.key() + "=false") : List.of();
+                    argument instanceof OptionSpec option && option.negatable()
+                            ? List.of("--" + entry.key() + "=false")
+                            : List.of();
                 default -> throw invalid(entry, "must be true or false");
             };
         }

@@ -1,7 +1,5 @@
 package dev.lockstep.cli.data;
 
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -27,6 +25,8 @@ import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** {@code sync} as a service: its HTTP server, its comparisons, its log, and its end. */
 @Tag("long")
@@ -95,22 +95,30 @@ class SyncServiceIT {
 
     @Test
     void aServiceThatNeedsAnOperatorStaysUpAndSaysWhatToType() throws Exception {
-        try (LocalDeployment source = LocalRedis.standalone().config("repl-diskless-sync-delay", "0").start();
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("repl-diskless-sync-delay", "0")
+                        .start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             source.primary().command("SET", "order", "1");
             target.primary().command("SET", "theirs", "1");
-            String line = "sync --log --listen 0 --spool " + temp + " --from " + source.uri() + SLOW + " --to " + target.uri() + SLOW;
+            String line = "sync --log --listen 0 --spool " + temp + " --from " + source.uri() + SLOW + " --to "
+                    + target.uri() + SLOW;
             awaitOperator(line, () -> {}, "--existing replace");
-            assertThat(Run.of((line + " --until-caught-up").split(" ", -1)).code()).isOne();
+            assertThat(Run.of((line + " --until-caught-up").split(" ", -1)).code())
+                    .isOne();
 
             line += " --existing replace";
             Runnable loss = () -> {
                 await().atMost(BOUND).until(() -> "1".equals(target.primary().command("GET", "order")));
                 source.primary().command("SET", "last", "1");
-                await().atMost(BOUND).until(() -> String.valueOf(target.primary().command("HGET", "lockstep:ck:{1bz}", "1:LIVE")).length() == 40);
+                await().atMost(BOUND)
+                        .until(() -> String.valueOf(target.primary().command("HGET", "lockstep:ck:{1bz}", "1:LIVE"))
+                                        .length()
+                                == 40);
                 source.primary().restartEmpty();
             };
-            String consent = awaitOperator(line, loss, "has lost writes").replaceFirst("(?s).*(--accept-loss \\S+).*", "$1");
+            String consent =
+                    awaitOperator(line, loss, "has lost writes").replaceFirst("(?s).*(--accept-loss \\S+).*", "$1");
             assertThat(target.primary().command("GET", "order")).isEqualTo("1");
 
             source.primary().command("SET", "order", "2");
@@ -126,7 +134,8 @@ class SyncServiceIT {
     private String awaitOperator(String line, Runnable cause, String words) throws Exception {
         try (Child child = Child.start(temp, Map.of("LOCKSTEP_TOKEN", TOKEN), line.split(" ", -1))) {
             cause.run();
-            await().atMost(BOUND).untilAsserted(() -> assertThat(child.err()).contains(words, "stays up and not ready"));
+            await().atMost(BOUND)
+                    .untilAsserted(() -> assertThat(child.err()).contains(words, "stays up and not ready"));
             URI server = URI.create(child.err().replaceFirst("(?s).*Listening on (\\S+).*", "$1"));
             assertThat(get(server, "healthz")).startsWith("200");
             assertThat(get(server, "readyz")).startsWith("503");
@@ -138,7 +147,13 @@ class SyncServiceIT {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"--accept-loss=now", "--accept-loss=true", "--accept-loss=2999-01-01T00:00:00Z", "--overwrite-cut-over=always"})
+    @ValueSource(
+            strings = {
+                "--accept-loss=now",
+                "--accept-loss=true",
+                "--accept-loss=2999-01-01T00:00:00Z",
+                "--overwrite-cut-over=always"
+            })
     void consentMustNameAPastEvent(String option) {
         Run run = Run.of("sync", "--from", "127.0.0.1:1", "--to", "127.0.0.1:2", option);
 

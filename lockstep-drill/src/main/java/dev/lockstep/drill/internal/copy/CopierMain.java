@@ -1,6 +1,5 @@
 package dev.lockstep.drill.internal.copy;
 
-import java.time.Instant;
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.Member;
@@ -17,6 +16,7 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Objects;
 import java.util.function.UnaryOperator;
 

@@ -5,8 +5,8 @@ import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.drill.internal.report.Formats;
-import dev.lockstep.local.LocalServer;
 import dev.lockstep.local.LocalRedisException;
+import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.CutOverOrder;
 import dev.lockstep.sync.OrderedCutOver;
@@ -71,7 +71,8 @@ final class CopyCutOver {
      * @param sourcePauses whether the source allows CLIENT PAUSE
      * @param sourceCloses whether it allows CONFIG SET, by which the cut-over closes it to writes
      */
-    CopyResult.CutOver run(boolean sourcePauses, boolean sourceCloses, DrillListener listener) throws InterruptedException {
+    CopyResult.CutOver run(boolean sourcePauses, boolean sourceCloses, DrillListener listener)
+            throws InterruptedException {
         for (LocalServer sentinel : source.side().deployment().sentinels()) {
             // A paused primary does not answer its Sentinels, so keep them from starting a failover.
             sentinel.command("SENTINEL", "SET", PRIMARY_NAME, "down-after-milliseconds", "" + SOURCE_PAUSE.toMillis());
@@ -130,11 +131,13 @@ final class CopyCutOver {
     }
 
     /** Requests the cut-over, with the same network latency to the target as the copier. Returns null if the request fails or times out. */
-    private @Nullable OrderedCutOver requestCutOver(boolean sourceCloses, DrillListener listener) throws InterruptedException {
+    private @Nullable OrderedCutOver requestCutOver(boolean sourceCloses, DrillListener listener)
+            throws InterruptedException {
         long startNanos = nowNanos();
         // A CutOverOrder is a cut-over request to the running copiers. hold() sets how long the source stays paused.
         CutOverOrder request = CutOverOrder.to(Deployment.parse(target.uri()))
-                .hold(SOURCE_PAUSE).leaveSourceOpen(!sourceCloses)
+                .hold(SOURCE_PAUSE)
+                .leaveSourceOpen(!sourceCloses)
                 .listener(new CutOverListener() {
                     @Override
                     public void step(String line) {
@@ -205,7 +208,8 @@ final class CopyCutOver {
                 violations.add("source node " + primary.name() + " accepts writes after the cut-over");
             } catch (LocalRedisException e) {
                 if (!String.valueOf(e.getMessage()).contains("NOREPLICAS")) {
-                    violations.add("source node " + primary.name() + " is not closed after the cut-over: " + e.getMessage());
+                    violations.add(
+                            "source node " + primary.name() + " is not closed after the cut-over: " + e.getMessage());
                 }
             }
         }

@@ -1,6 +1,5 @@
 package dev.lockstep.drill.internal.copy;
 
-import java.time.Instant;
 import static dev.lockstep.drill.CopyDrillSettings.Kind.CLUSTER;
 import static dev.lockstep.drill.CopyDrillSettings.Kind.STANDALONE;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -17,6 +16,7 @@ import dev.lockstep.local.LocalServer;
 import io.lettuce.core.cluster.SlotHash;
 import java.io.IOException;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;

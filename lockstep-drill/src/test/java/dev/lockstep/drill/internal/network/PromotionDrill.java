@@ -88,7 +88,9 @@ final class PromotionDrill {
         /** A service stays up when it stops copying. This ends it. */
         void expectStop(String what) throws InterruptedException {
             Network.WAITER.await(
-                    () -> output().contains("stays up and not ready"), Duration.ofSeconds(EXIT_LIMIT_SECONDS), what + " stops copying");
+                    () -> output().contains("stays up and not ready"),
+                    Duration.ofSeconds(EXIT_LIMIT_SECONDS),
+                    what + " stops copying");
             require(process.isAlive(), what + " has exited; see the log of " + host);
             signal("TERM");
             require(process.waitFor(EXIT_LIMIT_SECONDS, SECONDS), what + " still runs; see the log of " + host);

@@ -72,7 +72,6 @@ public final class SnapshotInspector {
         }
     }
 
-
     /**
      * Fails at the first value that the target cannot store. Returns early if the two RDB formats rule out such a value; otherwise reads
      * the whole snapshot, waiting for it to arrive.

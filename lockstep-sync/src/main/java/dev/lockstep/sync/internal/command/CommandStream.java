@@ -193,7 +193,7 @@ public final class CommandStream {
                     "The replication stream contains an error reply at offset " + (bufferOffset + readIndex)
                             + "; expected a command. Some managed services reject external replicas this way. Start a new full"
                             + " copy. If the error recurs, delete sync's progress keys (lockstep:ck:*) from the target, and"
- + " restart with --way key-by-key --existing replace",
+                            + " restart with --way key-by-key --existing replace",
                     bufferOffset + readIndex,
                     "an error reply; expected a command");
         }

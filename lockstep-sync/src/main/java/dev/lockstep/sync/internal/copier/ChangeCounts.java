@@ -1,14 +1,15 @@
 package dev.lockstep.sync.internal.copier;
 
-import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.server.CommandStats;
-import java.util.Collections;
-import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.source.WriteDetector;
-import java.util.Set;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
-import java.util.regex.Pattern;
+import dev.lockstep.sync.internal.server.CommandStats;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.source.WriteDetector;
+import java.util.Collections;
 import java.util.Map;
+import java.util.Set;
+import java.util.regex.Pattern;
+
 /**
  * An estimate of how many keys a server has changed since it started, from its command statistics.
  *
@@ -28,7 +29,8 @@ record ChangeCounts(long changes, long removals) {
 
     static ChangeCounts read(ServerConnection server) throws RetryLaterException, InterruptedException {
         ServerFacts facts = server.facts();
-        Map<String, Long> calls = CommandStats.calls(server.callOrError("INFO", "commandstats").info().text());
+        Map<String, Long> calls = CommandStats.calls(
+                server.callOrError("INFO", "commandstats").info().text());
         if (calls.isEmpty() || !Collections.disjoint(calls.keySet(), WHOLE_DATABASES)) {
             return UNLIMITED;
         }
@@ -43,7 +45,10 @@ record ChangeCounts(long changes, long removals) {
                         ? Math.max(command.getValue(), facts.number("rdb_changes_since_last_save"))
                         : command.getValue();
                 changes += keys;
-                removals += WriteDetector.isConsumingCommand(name) || REMOVING.matcher(name).matches() ? keys : 0;
+                removals += WriteDetector.isConsumingCommand(name)
+                                || REMOVING.matcher(name).matches()
+                        ? keys
+                        : 0;
             }
         }
         return new ChangeCounts(changes, removals);

@@ -1,21 +1,23 @@
 package dev.lockstep.sync.internal.copier;
 
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.server.ServerConnection;
-import java.util.List;
-import dev.lockstep.sync.internal.server.ExpiryQuery;
-import dev.lockstep.sync.internal.command.RespCommand;
-import dev.lockstep.sync.internal.key.Staging;
-import dev.lockstep.sync.internal.sink.ExpiryGrace;
-import dev.lockstep.sync.internal.key.DatabaseKey;
-import java.util.Set;
-import java.util.ArrayList;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import java.util.function.Function;
-import dev.lockstep.sync.internal.rdb.PayloadContent;
-import java.util.HashSet;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.Staging;
+import dev.lockstep.sync.internal.rdb.PayloadContent;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.ExpiryGrace;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Function;
+
 /** Counts the target's keys that a primary of the source lacks, or has with another value. Confined to one thread. */
 final class KeyComparison {
 
@@ -67,7 +69,9 @@ final class KeyComparison {
         for (int sourceDatabase : context.selection().sourceDatabases(database)) {
             List<Reply> expiries = source.callInDatabase(
                     sourceDatabase,
-                    keys.stream().map(key -> sourceExpiry.commandFor(sourceName(key))).toList(),
+                    keys.stream()
+                            .map(key -> sourceExpiry.commandFor(sourceName(key)))
+                            .toList(),
                     error -> error.code().isRedirect());
             List<DatabaseKey> present = new ArrayList<>();
             for (int i = 0; i < keys.size(); i++) {
@@ -89,8 +93,9 @@ final class KeyComparison {
 
     private void countUnexpired(ServerConnection target, Set<DatabaseKey> absent)
             throws RetryLaterException, InterruptedException {
-        List<ExpiryQuery.PendingExpiry> expiries =
-                absent.stream().map(key -> target.expiryQuery().send(target, key.bytes())).toList();
+        List<ExpiryQuery.PendingExpiry> expiries = absent.stream()
+                .map(key -> target.expiryQuery().send(target, key.bytes()))
+                .toList();
         long dueMillis = context.wallClockMillis().getAsLong() + EXPIRY_MARGIN_MILLIS;
         for (ExpiryQuery.PendingExpiry expiry : expiries) {
             long millis = expiry.awaitMillis();
@@ -107,7 +112,8 @@ final class KeyComparison {
         long batchBytes = 0;
         for (int i = 0; i < keys.size(); i++) {
             long bytes = Math.max(
-                    sourceSizes.get(i).number(UNKNOWN_SIZE_BYTES), targetSizes.get(i).number(UNKNOWN_SIZE_BYTES));
+                    sourceSizes.get(i).number(UNKNOWN_SIZE_BYTES),
+                    targetSizes.get(i).number(UNKNOWN_SIZE_BYTES));
             if (bytes <= MAX_VALUE_BYTES) {
                 batch.add(keys.get(i));
                 batchBytes += bytes;
@@ -134,14 +140,18 @@ final class KeyComparison {
     private List<Reply> askSource(int database, List<DatabaseKey> keys, Function<byte[], RespCommand> command)
             throws RetryLaterException, InterruptedException {
         return source.callInDatabase(
-                database, keys.stream().map(key -> command.apply(sourceName(key))).toList(), error -> true);
+                database,
+                keys.stream().map(key -> command.apply(sourceName(key))).toList(),
+                error -> true);
     }
 
-    private static List<Reply> askTarget(ServerConnection target, List<DatabaseKey> keys, Function<byte[], RespCommand> command)
+    private static List<Reply> askTarget(
+            ServerConnection target, List<DatabaseKey> keys, Function<byte[], RespCommand> command)
             throws RetryLaterException, InterruptedException {
         return keys.isEmpty()
                 ? List.of()
-                : target.callAll(keys.stream().map(key -> command.apply(key.bytes())).toList());
+                : target.callAll(
+                        keys.stream().map(key -> command.apply(key.bytes())).toList());
     }
 
     private static RespCommand memoryUsage(byte[] key) {

@@ -1,26 +1,26 @@
 package dev.lockstep.sync.internal.copier;
 
-import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.Existing;
-import java.util.BitSet;
-import dev.lockstep.topology.internal.ServerVersion;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.sink.TargetNodes;
-import org.slf4j.Logger;
-import java.util.Locale;
-import dev.lockstep.sync.internal.sink.TargetKeyScan;
-import dev.lockstep.sync.internal.sink.SourceLossGuard;
-import dev.lockstep.sync.internal.sink.ShardRecord;
-import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.copier.SourceHistory.Relation;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
-import java.util.List;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ExpiryQuery;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.InfoText;
-import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.server.ExpiryQuery;
+import dev.lockstep.topology.internal.ServerVersion;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import dev.lockstep.sync.internal.copier.SourceHistory.Relation;
 
 /**
  * Finds out whether a source shard has come back without writes that the target has, before a full copy would remove them there. Confined
@@ -61,7 +61,8 @@ public final class LossDetector {
     }
 
     /** Describes the loss and the ways out; null if there is none, or the user accepts it. It only reads. */
-    public @Nullable String findLoss(ServerConnection primary, BitSet slots) throws RetryLaterException, InterruptedException {
+    public @Nullable String findLoss(ServerConnection primary, BitSet slots)
+            throws RetryLaterException, InterruptedException {
         String evidence = guard.isLossAccepted() ? null : findEvidence(primary, slots);
         return evidence == null
                 ? null
@@ -71,12 +72,15 @@ public final class LossDetector {
                         + guard.acceptOption();
     }
 
-    private @Nullable String findEvidence(ServerConnection primary, BitSet slots) throws RetryLaterException, InterruptedException {
+    private @Nullable String findEvidence(ServerConnection primary, BitSet slots)
+            throws RetryLaterException, InterruptedException {
         List<ShardRecord> records = store.readCopyRecord().shards().stream()
                 .filter(record -> record.isKeywise() || slots.intersects(SlotRange.toSet(record.slots())))
                 .toList();
         boolean wasLive = guard.wasLive()
-                || records.stream().anyMatch(record -> record.phase() == ShardRecord.Phase.LIVE || record.phase() == ShardRecord.Phase.BEHIND);
+                || records.stream()
+                        .anyMatch(record ->
+                                record.phase() == ShardRecord.Phase.LIVE || record.phase() == ShardRecord.Phase.BEHIND);
         if (records.isEmpty() && !wasLive && !guard.hasRecordedLoss()) {
             return null;
         }
@@ -99,16 +103,20 @@ public final class LossDetector {
         }
         LOG.info("Source node {} has a new history; checking that it has the target's data", primary);
         try {
-            return compare(primary, ServerVersion.of(info), slots, wasLive && isRecognised && relation == Relation.UNKNOWN);
+            return compare(
+                    primary, ServerVersion.of(info), slots, wasLive && isRecognised && relation == Relation.UNKNOWN);
         } catch (ErrorReplyException e) {
             return "it has a new history, and its keys cannot be compared (" + e.error() + ")";
         }
     }
 
-    private Relation relate(SourceHistory history, List<ShardRecord> records) throws RetryLaterException, InterruptedException {
+    private Relation relate(SourceHistory history, List<ShardRecord> records)
+            throws RetryLaterException, InterruptedException {
         // A running server gets a new replication ID after repl-backlog-ttl without a replica. Without a record, slots
         // may have come from a shard that is gone. With the backlog, a server also forgets that it was a replica.
-        if (!records.isEmpty() && !guard.hasRecordedLoss() && guard.primariesWhenLive().stream().anyMatch(history.process()::isContinuationOf)) {
+        if (!records.isEmpty()
+                && !guard.hasRecordedLoss()
+                && guard.primariesWhenLive().stream().anyMatch(history.process()::isContinuationOf)) {
             return Relation.CONTINUOUS;
         }
         for (ShardRecord record : records) {
@@ -117,7 +125,9 @@ public final class LossDetector {
                         record,
                         record.isKeywise()
                                 ? -1
-                                : store.readCheckpoints(record).values().stream().max(Long::compare).orElse(-1L));
+                                : store.readCheckpoints(record).values().stream()
+                                        .max(Long::compare)
+                                        .orElse(-1L));
             }
         }
         return Relation.UNKNOWN;
@@ -153,6 +163,8 @@ public final class LossDetector {
 
     private static String describe(KeyComparison keys) {
         return String.format(Locale.ROOT, "of %,d keys checked, it lacks %,d", keys.total(), keys.missing())
-                + (keys.changed() == 0 ? "" : String.format(Locale.ROOT, " and has another value for %,d", keys.changed()));
+                + (keys.changed() == 0
+                        ? ""
+                        : String.format(Locale.ROOT, " and has another value for %,d", keys.changed()));
     }
 }

@@ -71,7 +71,6 @@ public final class ShardProgress {
     /** The problem last reported to the listener. Cleared when the copy advances. */
     private Message reportedProblem = Message.EMPTY;
 
-    
     private long lastSessionUnits;
     private long furthestPosition = -1;
     private long advancedNanos;
@@ -116,7 +115,6 @@ public final class ShardProgress {
                 arrivalSamples.clear(); // the stream after a new snapshot may have lower offsets
             }
             problem = Message.EMPTY;
-            
         }
         if (changed) {
             LOG.debug("Shard {} enters phase {}", shard, next);
@@ -277,7 +275,6 @@ public final class ShardProgress {
             events.notifyListener(listener -> listener.hindered(shard, reason.toString()));
         }
     }
-
 
     /** How much has been applied so far, of the snapshot and of the stream. */
     public synchronized long progressCounter() {

@@ -1,9 +1,10 @@
 package dev.lockstep.sync.internal.copier;
 
-import java.util.Objects;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.SourceProcess;
 import dev.lockstep.topology.internal.InfoText;
-import dev.lockstep.sync.internal.sink.ShardRecord;
+import java.util.Objects;
+
 /**
  * What a primary of the source tells of the origin of its data.
  *
@@ -39,7 +40,8 @@ record SourceHistory(SourceProcess process, String replicationId, long parentEnd
 
     /** Whether this is the history of the record, or has branched off from it. */
     boolean knows(ShardRecord record) {
-        return record.replicationId().equals(replicationId) || record.replicationId().equals(process.parentReplicationId());
+        return record.replicationId().equals(replicationId)
+                || record.replicationId().equals(process.parentReplicationId());
     }
 
     /**

@@ -1,10 +1,5 @@
 package dev.lockstep.sync.internal.copy;
 
-import dev.lockstep.sync.internal.server.WriteBlock;
-import org.slf4j.LoggerFactory;
-import dev.lockstep.sync.internal.preflight.OverwriteCheck;
-import dev.lockstep.sync.internal.sink.TargetNodes;
-import org.slf4j.Logger;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copier.CopyEvents;
@@ -12,19 +7,24 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.preflight.CopyMethod;
 import dev.lockstep.sync.internal.preflight.InspectedDeployment;
+import dev.lockstep.sync.internal.preflight.OverwriteCheck;
 import dev.lockstep.sync.internal.preflight.PreflightRun;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.WriteBlock;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.LeaseKeeper;
 import dev.lockstep.sync.internal.sink.SlotAssignment;
 import dev.lockstep.sync.internal.sink.TargetNode;
+import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.source.PsyncSupport;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Starts a copy (a sync job): checks source and target, acquires the lease (an expiring key in the target that keeps other writers out),

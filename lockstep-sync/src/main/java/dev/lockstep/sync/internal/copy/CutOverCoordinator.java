@@ -371,7 +371,8 @@ final class CutOverCoordinator implements CutOverTask {
         followers.requireActive(); // a member that has given up would resume copying
         handOver.removeRecords(comparison.shardNumbers(positions), proof, pause::throwIfBroken);
         if (stopMode != WriteStopMode.ASK && comparison.baseline() == null) {
-            handOver.removeRemainingMetadata(); // after an early comparison the pause must be short, so close() does this
+            handOver.removeRemainingMetadata(); // after an early comparison the pause must be short, so close() does
+            // this
         }
         closure.begin();
         failoverGuard.requireNoFailover();

@@ -23,7 +23,12 @@ public record CutOverRequest(
      * @param minQuietPeriod without a pause, the minimum time without writes after which the writers count as stopped
      * @param leavesSourceOpen whether the source accepts writes again afterwards
      */
-    public record Options(Duration hold, boolean mayPause, boolean comparesPaused, Duration minQuietPeriod, boolean leavesSourceOpen) {}
+    public record Options(
+            Duration hold,
+            boolean mayPause,
+            boolean comparesPaused,
+            Duration minQuietPeriod,
+            boolean leavesSourceOpen) {}
 
     CutOverRequest withRecipient(String owner) {
         return new CutOverRequest(id, owner, options, isCancelled, instruction);
@@ -46,7 +51,7 @@ public record CutOverRequest(
         fields.setProperty("compares-paused", Boolean.toString(options.comparesPaused));
         fields.setProperty("quiet", options.minQuietPeriod.toString());
         fields.setProperty("leaves-open", Boolean.toString(options.leavesSourceOpen));
- fields.setProperty("called-off", Boolean.toString(isCancelled));
+        fields.setProperty("called-off", Boolean.toString(isCancelled));
         instruction.writeTo(fields);
         return fields;
     }
@@ -61,7 +66,7 @@ public record CutOverRequest(
                         Boolean.parseBoolean(fields.getProperty("may-pause")),
                         Boolean.parseBoolean(fields.getProperty("compares-paused")),
                         Duration.parse(fields.getProperty("quiet", "")),
- Boolean.parseBoolean(fields.getProperty("leaves-open"))),
+                        Boolean.parseBoolean(fields.getProperty("leaves-open"))),
                 Boolean.parseBoolean(fields.getProperty("called-off")),
                 MemberInstruction.fromProperties(fields));
     }

@@ -62,7 +62,8 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
             CutOver outcome;
             if (context.options().member.index() == 0) {
                 CutOverRequest.Options resolved = checkAndResolve(options, incrementalProof, listener);
-                outcome = copy.runCutOver(new CutOverCoordinator(
+                outcome = copy.runCutOver(
+                        new CutOverCoordinator(
                                 copy, handOver, followers, resolved, stopModeOf(resolved), proof, listener, requester),
                         handOver);
             } else {
@@ -110,7 +111,8 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
                     + ", so you must stop the writing clients yourself. Wait until this command asks you to stop"
                     + " them.");
         }
-        return new CutOverRequest.Options(options.hold(), pauses, options.comparesPaused(), options.minQuietPeriod(), options.leavesSourceOpen());
+        return new CutOverRequest.Options(
+                options.hold(), pauses, options.comparesPaused(), options.minQuietPeriod(), options.leavesSourceOpen());
     }
 
     /** Merges the comparison results of several members. */

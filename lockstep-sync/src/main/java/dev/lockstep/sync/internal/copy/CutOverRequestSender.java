@@ -326,7 +326,9 @@ public final class CutOverRequestSender implements AutoCloseable {
      */
     static CutOverStatus adjustForAge(CutOverStatus status, Duration age) {
         OrderedCutOver result = status.result();
-        if (result == null || result.cutOver().held().isZero() || result.cutOver().sourceClosed()) {
+        if (result == null
+                || result.cutOver().held().isZero()
+                || result.cutOver().sourceClosed()) {
             return status;
         }
         CutOver reported = result.cutOver();
@@ -356,10 +358,11 @@ public final class CutOverRequestSender implements AutoCloseable {
         boolean isMarked = readCutOverMark().isPresent();
         return "Sync " + request.recipient()
                 + " has stopped reporting on the cut-over: it has crashed, is hung, or cannot reach the"
-                + " target. Do not switch the application yet. " + (isMarked
+                + " target. Do not switch the application yet. "
+                + (isMarked
                         ? "Sync had already compared source and target and stopped copying, and may have closed the source to"
- + " writes. Switch if lockstep verify finds no differences and the source answers writes with NOREPLICAS."
- + " Otherwise run lockstep reopen for the source, restart sync and follow its instructions"
+                                + " writes. Switch if lockstep verify finds no differences and the source answers writes with NOREPLICAS."
+                                + " Otherwise run lockstep reopen for the source, restart sync and follow its instructions"
                         : "The source accepts writes again. Retry the cut-over when sync is running");
     }
 

@@ -124,8 +124,8 @@ record CutOverStatus(
                 Boolean.parseBoolean(getText(fields, "done")),
                 Duration.parse(getText(fields, "paused")),
                 Duration.parse(getText(fields, "held")),
- Boolean.parseBoolean(getText(fields, "closed")),
- getTexts(fields, "open-after-restart"));
+                Boolean.parseBoolean(getText(fields, "closed")),
+                getTexts(fields, "open-after-restart"));
         return new OrderedCutOver(getText(fields, "source"), cutOver, getVerification(fields));
     }
 

@@ -284,8 +284,13 @@ public final class RunningCopy implements AutoCloseable {
         }
         WriteStopMode stopMode = context.options().writesStopped ? WriteStopMode.STOPPED : WriteStopMode.PAUSE;
         CutOverRequest.Options cutOverOptions = new CutOverRequest.Options(
-                hold, stopMode == WriteStopMode.PAUSE, /* comparesPaused= */ false, Duration.ZERO, context.options().leavesSourceOpen);
-        TargetHandOver handOver = new TargetHandOver(leaseKeeper, context, source.deployment().toString());
+                hold,
+                stopMode == WriteStopMode.PAUSE,
+                /* comparesPaused= */ false,
+                Duration.ZERO,
+                context.options().leavesSourceOpen);
+        TargetHandOver handOver =
+                new TargetHandOver(leaseKeeper, context, source.deployment().toString());
         CutOverListener listener = new CutOverListener() {
             @Override
             public void step(String line) {

@@ -1,14 +1,15 @@
 package dev.lockstep.sync.internal.copy;
 
-import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.WriteBlock;
+import dev.lockstep.topology.NodeAddress;
+import java.time.Duration;
 import java.util.List;
 import java.util.function.Consumer;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import java.time.Duration;
+
 /** Closes the source to writes at the end of a cut-over, and reopens it if the cut-over then fails. Confined to one thread. */
 final class SourceClosure implements AutoCloseable {
 
@@ -30,7 +31,9 @@ final class SourceClosure implements AutoCloseable {
                 block.impose();
             } catch (RetryLaterException e) {
                 throw new OperatorNeededException(
-                        "Cannot close the source to writes: " + e.getMessage() + ". The cut-over was aborted; try again", e);
+                        "Cannot close the source to writes: " + e.getMessage()
+                                + ". The cut-over was aborted; try again",
+                        e);
             }
         }
     }
@@ -39,7 +42,12 @@ final class SourceClosure implements AutoCloseable {
     CutOver commit(Duration paused, Duration held) throws InterruptedException {
         List<NodeAddress> openAfterRestart = isEnabled ? block.persist() : List.of();
         isCommitted = true;
-        return new CutOver(true, paused, held, isEnabled, openAfterRestart.stream().map(String::valueOf).toList());
+        return new CutOver(
+                true,
+                paused,
+                held,
+                isEnabled,
+                openAfterRestart.stream().map(String::valueOf).toList());
     }
 
     @Override
@@ -50,7 +58,8 @@ final class SourceClosure implements AutoCloseable {
         boolean interrupted = Thread.interrupted(); // an interrupt would keep the source closed
         try {
             for (NodeAddress node : block.undo()) {
-                progress.accept("Source node " + node + " may still reject writes. Run lockstep reopen for the source.");
+                progress.accept(
+                        "Source node " + node + " may still reject writes. Run lockstep reopen for the source.");
             }
         } catch (InterruptedException e) {
             interrupted = true;

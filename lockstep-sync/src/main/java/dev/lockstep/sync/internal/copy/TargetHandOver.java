@@ -68,7 +68,6 @@ final class TargetHandOver implements AutoCloseable {
         void run(TargetNodes primaries) throws RetryLaterException, InterruptedException;
     }
 
-
     /** Connects to the target in advance, so that connecting does not lengthen the pause of the source's writes. */
     void connect() throws InterruptedException {
         try {
@@ -147,7 +146,7 @@ final class TargetHandOver implements AutoCloseable {
                 "DEL",
                 context.metadataKeys().recordsKey(),
                 context.metadataKeys().slotAssignmentKey());
-        
+
         Instant now = Instant.ofEpochSecond(context.wallClockMillis().getAsLong() / 1_000);
         CutOverMark writtenMark =
                 new CutOverMark(context.selection(), now, context.metadataKeys().name(), sourceForMark);

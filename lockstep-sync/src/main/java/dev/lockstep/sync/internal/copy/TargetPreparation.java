@@ -1,7 +1,5 @@
 package dev.lockstep.sync.internal.copy;
 
-import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.preflight.OverwriteCheck;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.SyncException;
@@ -9,7 +7,9 @@ import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.preflight.InspectedDeployment;
+import dev.lockstep.sync.internal.preflight.OverwriteCheck;
 import dev.lockstep.sync.internal.preflight.SelectionCheck;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;

@@ -70,7 +70,6 @@ public final class RetryLaterException extends Exception implements Message.Carr
         return code;
     }
 
-
     /** Reports the failure of a future. */
     public static RetryLaterException of(ExecutionException failure) {
         Throwable cause = failure.getCause();

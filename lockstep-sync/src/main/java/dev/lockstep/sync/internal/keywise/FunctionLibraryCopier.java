@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.keywise;
 
-import dev.lockstep.sync.internal.sink.FunctionLibraries;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.RespCommand;
@@ -8,6 +7,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.FunctionLibraries;
 import dev.lockstep.sync.internal.sink.SharedLibraries;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.Message;
@@ -90,7 +90,8 @@ final class FunctionLibraryCopier {
             throws RetryLaterException, InterruptedException {
         for (ServerConnection node : target.connections()) {
             // A target that lacks FUNCTION is an error only if the source has libraries.
-            Map<String, byte[]> present = FunctionLibraries.parse(wanted.isEmpty() ? node.callOrError(LIST) : node.call(LIST));
+            Map<String, byte[]> present =
+                    FunctionLibraries.parse(wanted.isEmpty() ? node.callOrError(LIST) : node.call(LIST));
             // Claiming a library fails if the target has different code under that name that this copy did not load.
             if (target.selection().sharesTarget()) {
                 present.keySet().retainAll(wanted.keySet()); // the others are not this copy's
@@ -132,5 +133,4 @@ final class FunctionLibraryCopier {
     private static RespCommand loadCommand(byte[] code) {
         return RespCommand.of(ascii("FUNCTION"), ascii("LOAD"), ascii("REPLACE"), code);
     }
-
 }

@@ -140,7 +140,6 @@ final class ValueReader {
                 .toList();
     }
 
-
     /** The answer of each key's owner to one command, which may be an error. */
     List<Reply> executeAtOwners(List<DatabaseKey> keys, Function<DatabaseKey, RespCommand> command)
             throws RetryLaterException, InterruptedException {

@@ -1,14 +1,14 @@
 package dev.lockstep.sync.internal.keywise;
 
-import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.copier.LossDetector;
-import dev.lockstep.sync.internal.sink.SourceLossGuard;
 import dev.lockstep.sync.internal.apply.ValueWriter;
+import dev.lockstep.sync.internal.copier.LossDetector;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyMetadata;
 import dev.lockstep.sync.internal.sink.EvictionDetector;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.sink.TargetSweep;

@@ -106,7 +106,8 @@ public record CopyMethod(Kind kind, String refusal, boolean lacksReplicationId) 
                 new Finding(
                         Weight.FAILS,
                         "This sync was started with PSYNC, which the source now rejects (" + refusal + ")",
-                        "To resume, re-enable PSYNC. To start over key by key, " + metadataKeys.startOverAdvice() + ". A key-by-key copy does not preserve the order of writes or the atomicity of"
+                        "To resume, re-enable PSYNC. To start over key by key, " + metadataKeys.startOverAdvice()
+                                + ". A key-by-key copy does not preserve the order of writes or the atomicity of"
                                 + " transactions");
             case WRONG_PSYNC_NAME ->
                 new Finding(

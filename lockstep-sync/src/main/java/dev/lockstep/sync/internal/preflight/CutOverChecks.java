@@ -1,7 +1,5 @@
 package dev.lockstep.sync.internal.preflight;
 
-import java.util.stream.Collectors;
-import dev.lockstep.sync.internal.server.WriteBlock;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
@@ -13,6 +11,7 @@ import dev.lockstep.sync.internal.server.CommandProbe;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.WriteBlock;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.source.WriteDetector;
@@ -21,6 +20,7 @@ import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -145,7 +145,8 @@ public final class CutOverChecks {
                 .collect(Collectors.joining());
         String pausing = refusal == null
                 ? finding.message()
-                : "The source cannot pause writes (" + refusal + "), so lockstep cut-over will tell you when to stop the writers";
+                : "The source cannot pause writes (" + refusal
+                        + "), so lockstep cut-over will tell you when to stop the writers";
         return new Finding(Weight.OK, pausing + closing, "");
     }
 
@@ -159,7 +160,8 @@ public final class CutOverChecks {
         if (options.selection.isPartial()) {
             return List.of(new Finding(
                     Weight.FAILS,
-                    "Only the selection '" + options.selection + "' is copied, so the cut-over cannot close the source to writes",
+                    "Only the selection '" + options.selection
+                            + "' is copied, so the cut-over cannot close the source to writes",
                     "Other keys may still be in use, so " + advice));
         }
         String refusal = WriteBlock.findRefusal(source);
@@ -230,7 +232,7 @@ public final class CutOverChecks {
                                     + " does not report command counts (INFO commandstats) or change counts"
                                     + " (rdb_changes_since_last_save), so sync cannot verify that writes have stopped",
                             "Cut over manually: stop the application, run lockstep verify, stop sync, and"
- + " delete sync's metadata keys (lockstep:ck:*) on the target"));
+                                    + " delete sync's metadata keys (lockstep:ck:*) on the target"));
                 }
             }
         }

@@ -1,20 +1,14 @@
 package dev.lockstep.sync.internal.preflight;
 
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.sink.TargetStore;
-import dev.lockstep.topology.SlotRange;
-import dev.lockstep.sync.internal.copier.LossDetector;
-import dev.lockstep.sync.internal.sink.SourceLossGuard;
-import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.Member;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.copier.LossDetector;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.ExpiryQuery;
@@ -22,14 +16,20 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.Membership;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.source.PsyncSupport;
 import dev.lockstep.sync.internal.source.SourceChecks;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -66,7 +66,12 @@ public final class DryRun {
     private final LongSupplier wallClockMillis;
     private final PreflightRun startChecks;
 
-    public DryRun(ServerAccess source, ServerAccess target, CopyOptions options, LongSupplier nanoClock, LongSupplier wallClockMillis) {
+    public DryRun(
+            ServerAccess source,
+            ServerAccess target,
+            CopyOptions options,
+            LongSupplier nanoClock,
+            LongSupplier wallClockMillis) {
         this.nanoClock = nanoClock;
         this.options = options;
         this.source = source;
@@ -118,7 +123,7 @@ public final class DryRun {
         DeploymentFacts.StoredCopy storedCopy = DeploymentFacts.StoredCopy.NONE;
         String leaseHolder = null;
         List<Finding> memberConflicts = List.of();
-        
+
         for (NodeAddress node : target.primaries()) {
             try (ServerConnection probe = target.probe(node)) {
                 // The first primary owns slot 0, which has the copy's records and lease.
@@ -127,7 +132,6 @@ public final class DryRun {
                             .string();
                     memberConflicts = memberConflicts(probe, sourceSide.isSourceOf(targetSide.storedRecord()));
                     storedCopy = storedCopy(probe, storedRecord);
-                    
                 }
                 targets.add(new ServerInspection(probe)
                         .facts(
@@ -194,8 +198,10 @@ public final class DryRun {
                 return List.of();
             }
             for (Shard shard : source.shardsWithSlots()) {
-                try (ServerConnection primary = source.probe(ShardNodes.primary(shard).address())) {
-                    String loss = new LossDetector(context, primaries, guard).findLoss(primary, SlotRange.toSet(shard.slots()));
+                try (ServerConnection primary =
+                        source.probe(ShardNodes.primary(shard).address())) {
+                    String loss = new LossDetector(context, primaries, guard)
+                            .findLoss(primary, SlotRange.toSet(shard.slots()));
                     if (loss != null) {
                         return List.of(new Finding(Weight.FAILS, loss, ""));
                     }
@@ -259,7 +265,6 @@ public final class DryRun {
                                 + psyncSupport.reason() + ")",
                         "");
     }
-
 
     /**
      * Describes what an earlier run has stored in the target. Its metadata keys are counted so that they are not mistaken for user data.

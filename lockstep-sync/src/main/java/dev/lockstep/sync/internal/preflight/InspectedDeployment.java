@@ -48,7 +48,6 @@ public record InspectedDeployment(
         CopyRegistry.Listing registry,
         @Nullable String refusal) {
 
-
     /**
      * Reads a deployment's identity and records.
      *

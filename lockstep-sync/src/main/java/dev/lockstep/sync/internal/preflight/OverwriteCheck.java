@@ -1,26 +1,27 @@
 package dev.lockstep.sync.internal.preflight;
 
-import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.Existing;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.sink.TargetNodes;
-import dev.lockstep.sync.internal.sink.CopyOptions;
-import dev.lockstep.sync.internal.sink.TargetKeyScan;
-import dev.lockstep.sync.internal.sink.Canaries;
-import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.sink.CutOverMark;
-import dev.lockstep.sync.internal.sink.CopyContext;
-import dev.lockstep.sync.internal.failure.ErrorReplyException;
-import java.util.List;
-import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.command.KeySelection;
-import dev.lockstep.sync.internal.sink.ExistingKeys;
-import java.util.Map;
-import java.util.Arrays;
-import dev.lockstep.sync.internal.sink.FunctionLibraries;
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.Canaries;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyOptions;
+import dev.lockstep.sync.internal.sink.CutOverMark;
+import dev.lockstep.sync.internal.sink.ExistingKeys;
+import dev.lockstep.sync.internal.sink.FunctionLibraries;
+import dev.lockstep.sync.internal.sink.TargetKeyScan;
+import dev.lockstep.sync.internal.sink.TargetNodes;
+import java.util.Arrays;
 import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+
 /** Keeps a new copy from deleting or overwriting data in its target without the user's consent. It only reads. Confined to one thread. */
 public final class OverwriteCheck {
 
@@ -51,7 +52,10 @@ public final class OverwriteCheck {
             return true;
         }
         new ExistingKeys(target, context)
-                .requireNone(isOtherSource ? ExistingKeys.Operation.COPY_OVER_OTHER_SOURCE : ExistingKeys.Operation.FIRST_COPY);
+                .requireNone(
+                        isOtherSource
+                                ? ExistingKeys.Operation.COPY_OVER_OTHER_SOURCE
+                                : ExistingKeys.Operation.FIRST_COPY);
         if (!options.selection.sharesTarget()) {
             requireNoOtherLibraries();
         }
@@ -103,20 +107,27 @@ public final class OverwriteCheck {
         if (latest == null || latest.selection().isAll() || !latest.time().isAfter(options.overwritesCutOverUpTo)) {
             return;
         }
-        boolean flushes = options.existing == Existing.WIPE && !context.metadataKeys().isNamed();
-        TargetKeyScan.of(target, SlotSets.all(), flushes ? KeySelection.ALL : options.selection, (primary, database, keys) -> {
-                    for (byte[] name : keys) {
-                        DatabaseKey key = DatabaseKey.of(database, name);
-                        if (marks.stream().noneMatch(mark -> comesBack(key, mark.selection()))) {
-                            throw new SyncException("The source was copied from " + latest.source()
-                                    + " with the selection '" + latest.selection() + "', so syncing would delete"
-                                    + " target keys that the source never had under that name, such as the " + key
-                                    + ". Nothing was changed. To copy back, use --existing replace, select only the"
-                                    + " copied keys, and reverse any mapping. To delete those keys anyway, add"
-                                    + " --overwrite-cut-over " + latest.time());
-                        }
-                    }
-                })
+        boolean flushes =
+                options.existing == Existing.WIPE && !context.metadataKeys().isNamed();
+        TargetKeyScan.of(
+                        target,
+                        SlotSets.all(),
+                        flushes ? KeySelection.ALL : options.selection,
+                        (primary, database, keys) -> {
+                            for (byte[] name : keys) {
+                                DatabaseKey key = DatabaseKey.of(database, name);
+                                if (marks.stream().noneMatch(mark -> comesBack(key, mark.selection()))) {
+                                    throw new SyncException("The source was copied from " + latest.source()
+                                            + " with the selection '" + latest.selection()
+                                            + "', so syncing would delete"
+                                            + " target keys that the source never had under that name, such as the "
+                                            + key
+                                            + ". Nothing was changed. To copy back, use --existing replace, select only the"
+                                            + " copied keys, and reverse any mapping. To delete those keys anyway, add"
+                                            + " --overwrite-cut-over " + latest.time());
+                                }
+                            }
+                        })
                 .run();
     }
 

@@ -1,7 +1,5 @@
 package dev.lockstep.sync.internal.preflight;
 
-import dev.lockstep.sync.internal.server.WriteBlock;
-import dev.lockstep.sync.internal.sink.CopyOptions;
 import static dev.lockstep.sync.internal.source.SourceChecks.mib;
 
 import dev.lockstep.sync.Preflight.Finding;
@@ -10,6 +8,8 @@ import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RestoreEncoding;
 import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.server.WriteBlock;
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -53,6 +53,7 @@ final class PreflightChecks {
     private final DeploymentFacts facts;
     /** The databases and keys that the user wants copied, and their mapping to the target. */
     private final KeySelection selection;
+
     private final CopyOptions options;
 
     private final List<Finding> findings = new ArrayList<>();
@@ -185,7 +186,9 @@ final class PreflightChecks {
             if (options.allowsUnfencedTarget) {
                 warn(risk, "Run lockstep verify after each lost connection");
             } else {
-                fail(risk, grantAdvice(refusedKillCommands) + ", or +watch. To copy anyway, add --allow-unfenced-target");
+                fail(
+                        risk,
+                        grantAdvice(refusedKillCommands) + ", or +watch. To copy anyway, add --allow-unfenced-target");
             }
         } else {
             ok(message + ", so it will use WATCH to avoid duplicate writes after a reconnect. No action is needed,"

@@ -119,7 +119,8 @@ public final class PreflightRun {
         throwOrWarn(blocker == null ? List.of() : List.of(blocker));
         // The fatal checks need no stored copy, lease holder (null) or write rate (-1).
         throwOrWarn(PreflightChecks.fatal(
-                new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.StoredCopy.NONE, null, -1), options));
+                new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.StoredCopy.NONE, null, -1),
+                options));
         throwOrWarn(retryAtTarget(() -> checkMethodAndCutOver(method, sources)));
     }
 

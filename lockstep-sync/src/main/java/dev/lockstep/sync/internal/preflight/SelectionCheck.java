@@ -1,21 +1,21 @@
 package dev.lockstep.sync.internal.preflight;
 
-import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.failure.ErrorReplyException;
-import dev.lockstep.sync.internal.server.ServerConnection;
-import java.util.List;
 import dev.lockstep.sync.Existing;
-import dev.lockstep.sync.internal.command.RespCommand;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.sync.internal.server.ScanPage;
-import dev.lockstep.topology.internal.Keyspace;
-import dev.lockstep.sync.internal.key.KeyFilter;
-import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.KeyFilter;
+import dev.lockstep.sync.internal.server.ScanPage;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Keyspace;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -70,7 +70,8 @@ public final class SelectionCheck {
         ScanPage page = new ScanPage(ScanPage.START, List.of());
         do {
             RespCommand scan = ScanPage.command(page.cursor(), SCAN_COUNT, filter.scanPattern());
-            page = ScanPage.of(node.callInDatabase(database, List.of(scan), error -> false).get(0), node.node());
+            page = ScanPage.of(
+                    node.callInDatabase(database, List.of(scan), error -> false).get(0), node.node());
             if (page.keys().stream().anyMatch(filter::selectsUserKey)) {
                 return true;
             }
@@ -97,6 +98,7 @@ public final class SelectionCheck {
                         + (recorded == null ? KeySelection.ALL : recorded)
                         + "', but '" + requested
                         + "' was requested. When resuming, the only change allowed is adding --exclude patterns",
-                "Restart with the same databases and patterns. To start a new full copy instead, " + requested.metadataKeys().startOverAdvice());
+                "Restart with the same databases and patterns. To start a new full copy instead, "
+                        + requested.metadataKeys().startOverAdvice());
     }
 }

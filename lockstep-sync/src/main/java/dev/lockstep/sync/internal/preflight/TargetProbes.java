@@ -1,10 +1,8 @@
 package dev.lockstep.sync.internal.preflight;
 
-import dev.lockstep.sync.internal.command.KeySelection;
-import java.util.Map;
-import dev.lockstep.sync.internal.sink.FunctionLibraries;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
@@ -12,12 +10,14 @@ import dev.lockstep.sync.internal.server.CommandProbe;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.FunctionLibraries;
 import dev.lockstep.sync.internal.sink.SharedLibraries;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
@@ -111,8 +111,10 @@ final class TargetProbes {
                 if (FunctionLibraries.read(to).isEmpty()) {
                     return findings;
                 }
-                for (Map.Entry<String, byte[]> library : FunctionLibraries.read(from).entrySet()) {
-                    String conflict = SharedLibraries.findConflict(to, selection.metadataKeys(), library.getKey(), library.getValue());
+                for (Map.Entry<String, byte[]> library :
+                        FunctionLibraries.read(from).entrySet()) {
+                    String conflict = SharedLibraries.findConflict(
+                            to, selection.metadataKeys(), library.getKey(), library.getValue());
                     if (conflict != null) {
                         findings.add(new Finding(Weight.FAILS, conflict, ""));
                     }

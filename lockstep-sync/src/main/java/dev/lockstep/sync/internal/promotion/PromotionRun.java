@@ -317,7 +317,7 @@ public final class PromotionRun {
         CopyOptions copyOptions = new CopyOptions().with(next -> {
             next.selection = new KeySelection(selection.databases(), selection.filter(), selection.mapping(), keys);
             next.promotes = takesOver;
- next.allowsUnfencedTarget = true; // the copy has been accepted, and only its end is left
+            next.allowsUnfencedTarget = true; // the copy has been accepted, and only its end is left
         });
         return new CopyContext(target, "", copyOptions, progress, nanoClock, wallClockMillis);
     }

@@ -15,16 +15,16 @@ final class LateWriteRepairs {
 
     private final CopySession session;
     private final SuspectKeys suspectKeys;
-    
+
     private long nextReadNanos;
     private boolean hasTestedRead;
-    
+
     private boolean canReadSource = true;
 
     LateWriteRepairs(CopySession session, SuspectKeys suspectKeys) {
         this.session = session;
         this.suspectKeys = suspectKeys;
-        
+
         this.nextReadNanos = session.context().nowNanos();
     }
 
@@ -45,7 +45,6 @@ final class LateWriteRepairs {
     void addWritten(TargetCommand command) {
         suspectKeys.addWritten(command.database(), command.args());
     }
-
 
     private boolean canRead(DatabaseKey key) throws InterruptedException {
         KeySelection selection = session.context().selection();

@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.copier.SourceCopier.Backlog;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
@@ -8,6 +7,7 @@ import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.copier.CopyThread;
 import dev.lockstep.sync.internal.copier.ShardProgress;
 import dev.lockstep.sync.internal.copier.SourceCopier;
+import dev.lockstep.sync.internal.copier.SourceCopier.Backlog;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.ShardRecord;

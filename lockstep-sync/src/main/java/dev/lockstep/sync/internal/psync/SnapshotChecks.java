@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.psync;
 
-import dev.lockstep.sync.internal.copier.LossDetector;
 import dev.lockstep.sync.internal.apply.ModuleTypeProbe;
 import dev.lockstep.sync.internal.apply.SnapshotInspector;
+import dev.lockstep.sync.internal.copier.LossDetector;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SourceLostDataException;
@@ -27,7 +27,6 @@ import org.jspecify.annotations.Nullable;
  * the target can hold all values, and no two keys are mapped to one. Confined to one thread.
  */
 final class SnapshotChecks {
-
 
     private static final long POLL_MILLIS = 20;
 
@@ -98,7 +97,9 @@ final class SnapshotChecks {
     private void checkLoss(@Nullable ShardRecord stored) throws RetryLaterException, InterruptedException {
         SourceLossGuard guard = session.lossGuard();
         boolean isFirstCopy = stored == null && !guard.wasLive() && !guard.hasRecordedLoss();
-        if (isFirstCopy || (stored != null && stored.replicationId().equals(generation.origin().replicationId()))) {
+        if (isFirstCopy
+                || (stored != null
+                        && stored.replicationId().equals(generation.origin().replicationId()))) {
             return;
         }
         // The primary is checked, which proves nothing about a snapshot with another replication ID.
@@ -107,16 +108,14 @@ final class SnapshotChecks {
             throw new RetryLaterException(Message.of("sync.psync.snapshot-id"));
         }
         try {
-            new LossDetector(context, session.primaries(), guard).check(session.reader().connection(), session.slots().get());
+            new LossDetector(context, session.primaries(), guard)
+                    .check(session.reader().connection(), session.slots().get());
         } catch (SourceLostDataException e) {
             // the source may have its data back at the next start
             session.source().abandon(generation, "the source has lost writes");
             throw e;
         }
     }
-
-
-
 
     /** Fails if the target cannot hold some value, before the copy has replaced any key of the target. */
     private void checkValuesFit(SnapshotInspector inspector) throws RetryLaterException, InterruptedException {

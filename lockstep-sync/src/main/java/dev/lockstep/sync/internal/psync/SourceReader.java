@@ -43,12 +43,11 @@ final class SourceReader implements AutoCloseable {
 
     /** A value does not fit into the memory for repairs. */
     static final class ValueTooLargeException extends Exception {
-        
 
         ValueTooLargeException(DatabaseKey key, long bytes) {
             super("the " + key + " must be copied again, but is too large to re-read from the source (" + bytes
                     + " bytes; the limit is " + MAX_VALUE_BYTES + ")");
-            }
+        }
     }
 
     /**
@@ -277,7 +276,6 @@ final class SourceReader implements AutoCloseable {
         return SourceProcess.of(
                 call(RespCommand.of("INFO", "server")).info(), call(INFO).info());
     }
-
 
     /** @param replies begin with those to DUMP, the expiry query, and TIME if the expiry is relative */
     private static Value parseValue(DatabaseKey key, List<Reply> replies, ExpiryQuery expiryQuery, Position position) {

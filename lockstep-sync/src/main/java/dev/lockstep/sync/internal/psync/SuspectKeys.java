@@ -68,8 +68,6 @@ final class SuspectKeys {
      */
     private final Map<DatabaseKey, Set<ByteBuffer>> fields = new HashMap<>();
 
-
-
     private final Queue<Report> reports = new ConcurrentLinkedQueue<>();
     private final KeySelection selection;
 
@@ -142,7 +140,7 @@ final class SuspectKeys {
      * @throws DivergenceException if there are too many suspect keys, so that a new full copy is needed
      */
     void add(DatabaseKey key) {
-        
+
         fields.remove(key);
         if (selection.selectsUserKey(key) && offsetBySuspectKey.putIfAbsent(key, appliedOffset) == null) {
             unpersisted.add(key);
@@ -164,7 +162,6 @@ final class SuspectKeys {
             }
         }
     }
-
 
     private long maxKeys() {
         return Math.min(MAX_KEYS, maxHeapBytes.getAsLong() / MemoryBudget.LISTED_KEY_BYTES);
@@ -237,7 +234,6 @@ final class SuspectKeys {
         return usesSuspectKey;
     }
 
-
     /** After a SWAPDB, a key that is suspect in one of the two databases is suspect in both. */
     private void swap(int database, int otherDatabase) {
         for (DatabaseKey key : List.copyOf(offsetBySuspectKey.keySet())) {
@@ -302,7 +298,7 @@ final class SuspectKeys {
 
     /** The key equals the source's again. */
     void markRepaired(DatabaseKey key) {
-        
+
         fields.remove(key);
         offsetBySuspectKey.remove(key);
         upstreamValues.remove(key);
@@ -328,7 +324,7 @@ final class SuspectKeys {
     void clear() {
         reports.clear();
         upstreamValues.clear();
-        
+
         fields.clear();
         offsetBySuspectKey.clear();
         unpersisted.clear();

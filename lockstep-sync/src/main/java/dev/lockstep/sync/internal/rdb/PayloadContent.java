@@ -1,20 +1,23 @@
 package dev.lockstep.sync.internal.rdb;
 
-import java.util.Objects;
-import java.nio.ByteBuffer;
-import java.util.EnumSet;
-import java.util.Set;
-import java.io.IOException;
-import org.jspecify.annotations.Nullable;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
+import java.util.EnumSet;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
 /** Compares the values in two DUMP payloads, whatever their encodings. A pure function. */
 public final class PayloadContent {
 
-    private static final Set<RdbType> LISTS = EnumSet.of(RdbType.LIST, RdbType.LIST_ZIPLIST, RdbType.LIST_QUICKLIST, RdbType.LIST_QUICKLIST_2);
-    private static final Set<RdbType> SORTED_SETS = EnumSet.of(RdbType.ZSET, RdbType.ZSET_2, RdbType.ZSET_ZIPLIST, RdbType.ZSET_LISTPACK);
+    private static final Set<RdbType> LISTS =
+            EnumSet.of(RdbType.LIST, RdbType.LIST_ZIPLIST, RdbType.LIST_QUICKLIST, RdbType.LIST_QUICKLIST_2);
+    private static final Set<RdbType> SORTED_SETS =
+            EnumSet.of(RdbType.ZSET, RdbType.ZSET_2, RdbType.ZSET_ZIPLIST, RdbType.ZSET_LISTPACK);
 
     private long hash;
 
@@ -33,14 +36,17 @@ public final class PayloadContent {
     }
 
     private static long hashOf(byte[] payload) {
-        return DumpPayload.readInMemory(payload, () -> new PayloadContent().read(DumpPayload.parseValue(ByteBuffer.wrap(payload))));
+        return DumpPayload.readInMemory(
+                payload, () -> new PayloadContent().read(DumpPayload.parseValue(ByteBuffer.wrap(payload))));
     }
 
     private long read(StoredValue value) throws IOException, InterruptedException, RetryLaterException {
         switch (value.type()) {
-            case STRING -> hash = checksum(0, LazyString.read(value.open(), value.bytes()).bytes());
+            case STRING ->
+                hash = checksum(0, LazyString.read(value.open(), value.bytes()).bytes());
             case STREAM, STREAM_2, STREAM_3, STREAM_4, STREAM_5 -> readStream(value.open());
-            default -> ElementReader.forEach(value, (name, content, expireAtMillis) -> add(value.type(), name, content));
+            default ->
+                ElementReader.forEach(value, (name, content, expireAtMillis) -> add(value.type(), name, content));
         }
         return hash;
     }
@@ -52,7 +58,8 @@ public final class PayloadContent {
         hash = Objects.hash(window.readLength(), window.readLength(), window.readLength());
     }
 
-    private void add(RdbType type, LazyString name, @Nullable LazyString content) throws IOException, InterruptedException {
+    private void add(RdbType type, LazyString name, @Nullable LazyString content)
+            throws IOException, InterruptedException {
         long element = checksum(0, name.bytes());
         if (content != null) {
             element = checksum(element, SORTED_SETS.contains(type) ? normalizeScore(content.bytes()) : content.bytes());

@@ -1,13 +1,14 @@
 package dev.lockstep.sync.internal.server;
 
-import java.util.List;
-import java.util.ArrayList;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.topology.NodeAddress;
-import org.jspecify.annotations.Nullable;
-import dev.lockstep.topology.Node;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
 /**
  * Closes a deployment to writes, and reopens it. A closed server demands more replicas than it can have, so it answers writes with
  * {@code NOREPLICAS}, while reads, replication and sentinels go on. Replicas are closed too, since one may be promoted.
@@ -44,7 +45,8 @@ public final class WriteBlock {
 
     /** Whether a primary shows that it is closed. */
     public static boolean isBlocked(ServerAccess deployment) throws RetryLaterException, InterruptedException {
-        return deployment.queryEach(deployment.primaries(), server -> {
+        return deployment
+                .queryEach(deployment.primaries(), server -> {
                     String value = server.setting(MIN_REPLICAS);
                     return value != null && value.matches("\\d{1,9}") && isBlockingValue(Long.parseLong(value));
                 })
@@ -52,11 +54,13 @@ public final class WriteBlock {
     }
 
     /** Why a reachable server cannot be closed; null if all can. Changes nothing. */
-    public static @Nullable String findRefusal(ServerAccess deployment) throws RetryLaterException, InterruptedException {
+    public static @Nullable String findRefusal(ServerAccess deployment)
+            throws RetryLaterException, InterruptedException {
         for (Node node : nodesOf(deployment)) {
             if (node.reachable()) {
                 try (ServerConnection server = deployment.probe(node.address())) {
-                    // Only a server that would take a number complains of this value. Some services answer OK to anything.
+                    // Only a server that would take a number complains of this value. Some services answer OK to
+                    // anything.
                     Reply reply = server.callOrError("CONFIG", "SET", MIN_REPLICAS, "none");
                     if (!(reply instanceof Reply.Failure failure)) {
                         return server + " ignores CONFIG SET";
@@ -120,7 +124,8 @@ public final class WriteBlock {
 
     private boolean persist(NodeAddress node) throws InterruptedException {
         try (ServerConnection server = deployment.probe(node)) {
-            return isBlockingValue(read(server, MIN_REPLICAS)) && server.callOrError("CONFIG", "REWRITE") instanceof Reply.Status;
+            return isBlockingValue(read(server, MIN_REPLICAS))
+                    && server.callOrError("CONFIG", "REWRITE") instanceof Reply.Status;
         } catch (RetryLaterException | OperatorNeededException e) {
             return false;
         }
@@ -162,7 +167,8 @@ public final class WriteBlock {
                 if (primaries.contains(node.address())) {
                     throw e;
                 }
-                warnings.add(node.address() + " does not answer, and may still be closed to writes. Run lockstep reopen when it is back");
+                warnings.add(node.address()
+                        + " does not answer, and may still be closed to writes. Run lockstep reopen when it is back");
             }
         }
         return new Reopened(reopened, warnings);
@@ -192,7 +198,8 @@ public final class WriteBlock {
         return Long.parseLong(value);
     }
 
-    private static void write(ServerConnection server, String name, long value) throws RetryLaterException, InterruptedException {
+    private static void write(ServerConnection server, String name, long value)
+            throws RetryLaterException, InterruptedException {
         server.call("CONFIG", "SET", name, Long.toString(value));
     }
 }

@@ -52,7 +52,7 @@ public final class CopyContext {
     private final CopyOptions options;
     private final Throttle throttle;
     private final Consumer<String> warnings;
-    
+
     private final SecureRandom random = new SecureRandom();
 
     /** The random key of the hash function. Hashes are therefore comparable only within this run. */
@@ -209,8 +209,6 @@ public final class CopyContext {
         }
         return key;
     }
-
-
 
     public Consumer<String> warnings() {
         return warnings;

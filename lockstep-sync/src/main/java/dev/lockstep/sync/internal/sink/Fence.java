@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ClientLine;
 import dev.lockstep.sync.internal.server.Reply;

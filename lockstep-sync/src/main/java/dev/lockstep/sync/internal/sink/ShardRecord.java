@@ -215,7 +215,8 @@ public record ShardRecord(
             throw new OperatorNeededException(
                     "Cannot parse the target's shard record number " + shardNumber + ": \"" + text + "\" ("
                             + (e instanceof NumberFormatException ? "invalid number" : e.getMessage())
-                            + "). The record may have been written by a newer version. To start a new full copy, " + metadataKeys.startOverAdvice(),
+                            + "). The record may have been written by a newer version. To start a new full copy, "
+                            + metadataKeys.startOverAdvice(),
                     e);
         }
     }

@@ -1,18 +1,18 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.sync.internal.server.Reply;
-import java.util.Objects;
-import dev.lockstep.sync.internal.failure.SourceLostDataException;
-import java.util.regex.Matcher;
-import java.util.Set;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.sync.internal.failure.SourceLostDataException;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.sink.CopyMetadata.Field;
 import dev.lockstep.topology.Deployment;
-import java.util.regex.Pattern;
-import java.util.Map;
+import dev.lockstep.topology.NodeAddress;
 import java.time.Instant;
 import java.util.HashSet;
-import dev.lockstep.sync.internal.sink.CopyMetadata.Field;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 
 /**
  * Stores in the target what a copy needs to notice that its source has lost writes, and a loss that was noticed. A recorded loss stops the
@@ -49,7 +49,8 @@ public final class SourceLossGuard {
         long nowMillis = context.wallClockMillis().getAsLong();
         for (Map.Entry<Integer, SourceProcess> shard : primaries.entrySet()) {
             CopyMetadata shardMetadata = new CopyMetadata(store, shard.getKey());
-            shardMetadata.write(Field.PARENT, Objects.requireNonNull(shard.getValue().parentReplicationId()));
+            shardMetadata.write(
+                    Field.PARENT, Objects.requireNonNull(shard.getValue().parentReplicationId()));
             shardMetadata.write(Field.LIVE, shard.getValue().runId());
         }
         metadata.write(Field.LIVE_AT, Long.toString(nowMillis));
@@ -84,7 +85,9 @@ public final class SourceLossGuard {
     }
 
     private Map<String, Reply> readFields() throws RetryLaterException, InterruptedException {
-        return store.connection().call("HGETALL", store.metadataKeys().checkpointKey(0)).fields();
+        return store.connection()
+                .call("HGETALL", store.metadataKeys().checkpointKey(0))
+                .fields();
     }
 
     /** When this guard's shard last became live; for all shards, the latest of their times. 0 if that is not known. */
@@ -94,7 +97,8 @@ public final class SourceLossGuard {
                 .filter(field -> shardNumber == ALL_SHARDS
                         ? field.getKey().endsWith(suffix)
                         : field.getKey().equals(shardNumber + suffix))
-                .mapToLong(field -> Long.parseLong(String.valueOf(field.getValue().string())))
+                .mapToLong(
+                        field -> Long.parseLong(String.valueOf(field.getValue().string())))
                 .max()
                 .orElse(0);
     }
@@ -125,7 +129,8 @@ public final class SourceLossGuard {
 
     /** The option that accepts the losses so far, and no later one. */
     public String acceptOption() throws RetryLaterException, InterruptedException {
-        return "--accept-loss " + Instant.ofEpochMilli(Math.max(context.wallClockMillis().getAsLong(), liveAtMillis() + 1));
+        return "--accept-loss "
+                + Instant.ofEpochMilli(Math.max(context.wallClockMillis().getAsLong(), liveAtMillis() + 1));
     }
 
     /**

@@ -80,7 +80,8 @@ public final class TargetPin {
                 || pinned.matches(withStoredIds(TargetIdentity.ofServers(node, target.isSharded()), node))) {
             return null;
         }
-        return node + " is not the target that this sync copied to before, and already holds keys. Check which server the"
+        return node
+                + " is not the target that this sync copied to before, and already holds keys. Check which server the"
                 + " target address points to. " + overwriteAdvice();
     }
 
@@ -116,7 +117,7 @@ public final class TargetPin {
     /** Writes the file from now on. Called once the copy has accepted its target, so that a refused start pins nothing. */
     public synchronized void activate() {
         active = options.pinsTarget;
-        
+
         save();
     }
 

@@ -118,8 +118,6 @@ public final class TargetSweep {
         page.clear();
     }
 
-
-
     /** Whether the target has no copied key in these slots. Returns false if a short scan does not settle that. */
     public boolean isKnownEmpty() throws RetryLaterException, InterruptedException {
         return isEmpty(QUICK_CHECK_PAGES);

@@ -81,7 +81,6 @@ public final class SourceChecks {
         return keys == 0 || (expiring < keys && server.number("evicted_keys") == 0) ? 0 : data / keys * expiring;
     }
 
-
     /**
      * Reports a server whose last save failed, unless it replicates diskless. That is only a warning if it has replicas, since the copy
      * then reads from a replica.

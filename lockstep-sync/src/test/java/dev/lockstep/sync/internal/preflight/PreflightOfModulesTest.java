@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.preflight;
 
-import dev.lockstep.sync.internal.sink.CopyOptions;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.Preflight;
@@ -8,6 +7,7 @@ import dev.lockstep.sync.internal.server.Peer;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.topology.Deployment;
 import io.netty.channel.EventLoopGroup;
 import java.time.Duration;

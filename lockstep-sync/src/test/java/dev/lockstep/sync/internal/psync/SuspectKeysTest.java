@@ -102,8 +102,6 @@ class SuspectKeysTest {
                 .hasMessageContaining("-Xmx");
     }
 
-
-
     @Test
     void tooManyAreNotCopiedOneByOne() {
         for (int i = 0; i < SuspectKeys.MAX_KEYS; i++) {
