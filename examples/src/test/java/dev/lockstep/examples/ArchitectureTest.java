@@ -61,7 +61,7 @@ class ArchitectureTest {
             "CertificateExpiry Relay Relays TlsContext",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync CutOverOrder Promotion VerifyRun Observation ServerInspector Deadline BytePump NodeProxy"
-                    + " NameResolver ClientProgram Certificates PeriodicComparison WatcherLoop TopologyMonitor LoadReporter LoadRun ServerLinkOpener LoadProgress Backup BackupAgeOption CutOverCommand VerifyCommand RestorePointArgument AcceptOption");
+                    + " NameResolver ClientProgram Certificates PeriodicComparison WatcherLoop TopologyMonitor LoadReporter LoadRun ServerLinkOpener LoadProgress Backup BackupAgeOption CutOverCommand VerifyCommand RestorePointArgument AcceptOption EventTimeConverter CopierMain");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(

@@ -32,7 +32,7 @@ class CommandsPageTest {
     @Test
     void eachVisibleOptionHasARow() {
         for (CommandLine command : Main.commandLine().getSubcommands().values()) {
-            String section = section(command) + section(command.getParent());
+            String section = (section(command) + section(command.getParent())).replace("--[no-]", "--");
             for (OptionSpec option : command.getCommandSpec().options()) {
                 if (!option.hidden()) {
                     assertThat(section).containsPattern("(?m)^\\| `[^`]*" + option.longestName() + "\\b");

@@ -68,6 +68,24 @@ class ClosedSourceIT {
     }
 
     @Test
+    void aSecondRunDoesNotOverwriteATargetWhoseMarkWasFlushed() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            source.primary().command("SET", "revenue", "100");
+            SyncSettings settings = Copies.slow(source, target, spool).existing(Existing.REPLACE);
+            cutOver(settings);
+            target.primary().command("FLUSHALL");
+            target.primary().command("SET", "revenue", "150");
+
+            assertThatThrownBy(() -> settings.start().close()).hasMessageContaining("--overwrite-cut-over");
+            assertThat(target.primary().command("GET", "revenue")).isEqualTo("150");
+
+            Copies.inStep(settings.overwriteCutOver(Instant.now()), BOUND).close();
+            Copies.inStep(settings, BOUND).close();
+        }
+    }
+
+    @Test
     void theSourceStaysClosedThroughARestartAndAFailoverUntilItIsReopened() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.sentinel()
                         .replicas(1)

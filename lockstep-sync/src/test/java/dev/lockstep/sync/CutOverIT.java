@@ -12,8 +12,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.awaitility.Awaitility;
@@ -133,9 +133,10 @@ class CutOverIT {
                     }))
                     .as("it has not failed")
                     .hasMessage("ended here");
-            // The source takes writes again, and nobody copies them.
+            // The writes that have waited are rejected.
             source.primaries().forEach(primary -> primary.command("CLIENT", "UNPAUSE"));
-            Awaitility.await().atMost(BOUND).until(() -> load.acknowledged[0].get() > acknowledged[0] + 5);
+            load.end();
+            assertThat(contents(source)).isEqualTo(there);
             assertThat(contents(target)).isEqualTo(there);
         }
     }

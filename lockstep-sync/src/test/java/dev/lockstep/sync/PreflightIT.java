@@ -63,6 +63,7 @@ class PreflightIT {
             assertThat(texts(preflight, Preflight.Weight.WARNING))
                     .anyMatch(text -> text.startsWith(
                             "The target has 1 key. Sync will remove any keys that do not exist in the source"));
+            source.primary().command("SET", "b", "1");
             assertThat(settings.databases(Set.of(0)).preflight().isClear()).isTrue();
 
             target.primaries().get(1).command("CONFIG", "SET", "maxmemory", "100mb");
@@ -74,7 +75,7 @@ class PreflightIT {
                     .hasSize(3)
                     .anyMatch(text -> text.contains("(maxmemory-policy allkeys-lru)"))
                     .anyMatch(text -> text.contains("rejects writes: min-replicas-to-write is 1"))
-                    .anyMatch(text -> text.contains("The target has 1 key, but --existing fail requires"));
+                    .anyMatch(text -> text.contains("already has 1 key"));
 
             // The same stops a start, before anything is written.
             assertThatThrownBy(settings::start)

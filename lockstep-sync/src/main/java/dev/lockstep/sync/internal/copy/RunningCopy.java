@@ -324,6 +324,7 @@ public final class RunningCopy implements AutoCloseable {
             throw e.toApiException();
         } finally {
             if (done) {
+                context.lease().pin().onHandedOver(context.wallClockMillis().getAsLong());
                 closers.push(task::close);
             } else {
                 // Undo the hand-over: remove the mark that blocks later copies, and again allow a member to write only

@@ -6,9 +6,7 @@ import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.command.RespCommand;
-import dev.lockstep.sync.internal.copier.LossDetector;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.ExpiryQuery;
@@ -16,20 +14,15 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.Membership;
-import dev.lockstep.sync.internal.sink.SourceLossGuard;
-import dev.lockstep.sync.internal.sink.TargetNodes;
-import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.source.PsyncSupport;
 import dev.lockstep.sync.internal.source.SourceChecks;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -167,7 +160,9 @@ public final class DryRun {
         conflicts.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
         findings.addAll(conflicts);
         if (new Preflight(conflicts).isClear()) { // otherwise its advice would mislead
-            findings.addAll(checkTargetData(sourceSide, targetSide.storedRecord()));
+            CopyOptions wholeCopy = options.with(next -> next.member = Member.ONLY);
+            CopyContext context = new CopyContext(target, "", wholeCopy, warning -> {}, nanoClock, wallClockMillis);
+            findings.addAll(TargetDataCheck.run(source, sourceSide, context, targetSide.storedRecord()));
         }
         if (storedRecord.shards().isEmpty() && !options.endsByCutOver) {
             findings.addAll(SelectionCheck.requireMatch(source, options));
@@ -182,37 +177,6 @@ public final class DryRun {
         findings.addAll(ValueCompatibilityCheck.run(options, source, target));
         findings.addAll(method.isKeywise() ? List.of() : checkSpool(sources));
         return findings;
-    }
-
-    /** The checks with which a start protects the target's data: from a new copy, and from a source that has lost writes. */
-    private List<Finding> checkTargetData(InspectedDeployment sourceSide, CopyRecord stored)
-            throws RetryLaterException, InterruptedException {
-        CopyContext context = new CopyContext(
-                target, "", options.with(next -> next.member = Member.ONLY), warning -> {}, nanoClock, wallClockMillis);
-        try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
-            TargetStore store = new TargetStore(primaries);
-            SourceLossGuard guard = new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS);
-            boolean isOtherSource = stored.isStarted() && !sourceSide.isSourceOf(stored);
-            if (!stored.isStarted() || (isOtherSource && !guard.checkOtherSource(sourceSide.configuredAddress()))) {
-                new OverwriteCheck(source, primaries, context).requireConsent(isOtherSource);
-                return List.of();
-            }
-            for (Shard shard : source.shardsWithSlots()) {
-                try (ServerConnection primary =
-                        source.probe(ShardNodes.primary(shard).address())) {
-                    String loss = new LossDetector(context, primaries, guard)
-                            .findLoss(primary, SlotRange.toSet(shard.slots()));
-                    if (loss != null) {
-                        return List.of(new Finding(Weight.FAILS, loss, ""));
-                    }
-                }
-            }
-            return List.of();
-        } catch (ErrorReplyException e) {
-            return List.of(new Finding(Weight.FAILS, "Cannot check the target's data: " + e.getMessage(), ""));
-        } catch (SyncException | OperatorNeededException e) {
-            return List.of(new Finding(Weight.FAILS, String.valueOf(e.getMessage()), ""));
-        }
     }
 
     /** Finds running members (processes that each copy some slots) whose options or source differ from this copy's. */

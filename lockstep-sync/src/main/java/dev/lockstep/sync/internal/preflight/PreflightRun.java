@@ -259,6 +259,8 @@ public final class PreflightRun {
         try (ServerConnection probe = target.probe(target.primaries().get(0))) {
             String rejection = new TargetPin(target, options).rejectionReason(probe);
             return rejection == null ? List.of() : List.of(new Finding(Weight.FAILS, rejection, ""));
+        } catch (ErrorReplyException e) {
+            return List.of(); // a dry run names the missing permission, and a start repeats this check for its lease
         }
     }
 

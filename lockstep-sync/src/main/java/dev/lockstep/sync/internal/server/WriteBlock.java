@@ -28,6 +28,8 @@ public final class WriteBlock {
     /** The servers that may have been closed. */
     private final List<NodeAddress> closed = new ArrayList<>();
 
+    private boolean mayBePersisted;
+
     /**
      * @param servers those that were closed, and accept writes again
      * @param warnings one for each server that may be closed still, or again after a restart
@@ -113,6 +115,7 @@ public final class WriteBlock {
 
     /** Saves the block in the servers' configuration files. Returns the servers that would accept writes after a restart. */
     public List<NodeAddress> persist() throws InterruptedException {
+        mayBePersisted = true;
         List<NodeAddress> open = new ArrayList<>();
         for (Node node : nodesOf(deployment)) {
             if (!node.reachable() || !persist(node.address())) {
@@ -135,7 +138,9 @@ public final class WriteBlock {
     public List<NodeAddress> undo() throws InterruptedException {
         for (NodeAddress node : List.copyOf(closed)) {
             try (ServerConnection server = deployment.probe(node)) {
-                reopen(server);
+                if (reopen(server) && mayBePersisted) {
+                    server.callOrError("CONFIG", "REWRITE");
+                }
                 closed.remove(node);
             } catch (RetryLaterException | OperatorNeededException e) {
                 // it stays in the list

@@ -76,7 +76,7 @@ public final class CopyContext {
             LongSupplier wallClockMillis) {
         this.target = target;
         this.timeout = target.deployment().timeout();
-        this.lease = new TargetLease(target, new CopyRegistry(options.selection, source), options);
+        this.lease = new TargetLease(target, new CopyRegistry(options.selection, source), options, wallClockMillis);
         this.fence = new Fence(lease, options.allowsUnfencedTarget, warnings);
         this.options = options;
         this.throttle = options.newThrottle(nanoClock);

@@ -13,6 +13,7 @@ import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.security.SecureRandom;
 import java.util.List;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -45,6 +46,7 @@ public final class TargetLease {
     private final String instanceId;
     private final ServerAccess target;
     private final TargetPin pin;
+    private final LongSupplier wallClockMillis;
     private final CopyOptions options;
     private final MetadataKeys metadataKeys;
     /** Maintains this copy's entry in the target's list of named copies. */
@@ -62,7 +64,8 @@ public final class TargetLease {
     private volatile @Nullable String lostReason;
 
     /** Each instance gets a random ID, which distinguishes several runs within one process. */
-    TargetLease(ServerAccess target, CopyRegistry registry, CopyOptions options) {
+    TargetLease(ServerAccess target, CopyRegistry registry, CopyOptions options, LongSupplier wallClockMillis) {
+        this.wallClockMillis = wallClockMillis;
         this.target = target;
         this.pin = new TargetPin(target, options);
         this.options = options;
@@ -188,6 +191,9 @@ public final class TargetLease {
             boolean isPromoted = epoch != 0 && isPromoted(node);
             if (isPromoted && options.promotes) {
                 throw new RetryLaterException("another command is already promoting the target");
+            }
+            if (isPromoted) {
+                pin.onHandedOver(wallClockMillis.getAsLong());
             }
             lostReason = isPromoted
                     ? "Sync has stopped, because the target was promoted with cut-over --source-lost. Disable any"

@@ -15,6 +15,9 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -31,6 +34,9 @@ public final class TargetPin {
 
     private static final Logger LOG = LoggerFactory.getLogger(TargetPin.class);
     private static final String HEADER = "lockstep-target-pin 1";
+
+    /** Begins the ID that has the time at which the target was handed to the application. */
+    private static final String ENDED = "ended ";
 
     private final ServerAccess target;
     private final CopyOptions options;
@@ -75,14 +81,49 @@ public final class TargetPin {
     public synchronized @Nullable String rejectionReason(ServerConnection node)
             throws RetryLaterException, InterruptedException {
         // The keys are read first: a process that refills the target stores its IDs before any key.
-        if (pinned == null
-                || !TargetIdentity.holdsKeys(target, node)
-                || pinned.matches(withStoredIds(TargetIdentity.ofServers(node, target.isSharded()), node))) {
+        if (pinned == null || !TargetIdentity.holdsKeys(target, node)) {
             return null;
+        }
+        if (pinned.matches(withStoredIds(TargetIdentity.ofServers(node, target.isSharded()), node))) {
+            // A mark has the better message, and records show that another process has begun a new copy.
+            String end = describeEnd(pinned);
+            return end != null
+                            && CutOverMark.read(node).isEmpty()
+                            && TargetStore.readCopyRecord(node, options.selection.metadataKeys())
+                                            .selection()
+                                    == null
+                    ? end
+                    : null;
         }
         return node
                 + " is not the target that this sync copied to before, and already holds keys. Check which server the"
                 + " target address points to. " + overwriteAdvice();
+    }
+
+    private @Nullable String describeEnd(TargetIdentity identity) {
+        return identity.ids().stream()
+                .filter(id -> id.startsWith(ENDED))
+                .map(id -> Instant.parse(id.substring(ENDED.length())))
+                .filter(time -> time.isAfter(options.overwritesCutOverUpTo))
+                .max(Comparator.naturalOrder())
+                .map(time -> "Cannot sync: this target was handed to the application at " + time
+                        + ", and holds its keys. Nothing was overwritten. Disable any automatic restart of this sync. To"
+                        + " overwrite the target, add --existing replace --overwrite-cut-over " + time)
+                .orElse(null);
+    }
+
+    /**
+     * Records that a cut-over or a promotion has ended the copy. Its mark does not survive a flush, after which an {@code --existing replace}
+     * in a service's configuration would overwrite the application's keys.
+     */
+    public synchronized void onHandedOver(long nowMillis) {
+        if (active && pinned != null) {
+            Set<String> ids = new HashSet<>(pinned.ids());
+            ids.add(ENDED + Instant.ofEpochSecond(nowMillis / 1_000));
+            latest = new TargetIdentity(ids);
+            save();
+            active = false;
+        }
     }
 
     String overwriteAdvice() {
