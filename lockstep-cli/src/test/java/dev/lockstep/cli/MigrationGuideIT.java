@@ -217,7 +217,13 @@ class MigrationGuideIT {
         assertThat(restart.err()).contains("--overwrite-cut-over");
 
         old.primaries().forEach(node -> node.command("CLIENT", "UNPAUSE"));
-        try (Running back = new Running(words(commandsUnder("Keep a way back").get(0), fresh.uri(), backTo))) {
+        String wayBack = commandsUnder("Keep a way back").get(0);
+        if (!way.equals(AS_REPLICA)) { // the source was left open
+            Run refused = Run.of(words(wayBack, fresh.uri(), backTo));
+            assertThat(refused.code()).as(refused.toString()).isOne();
+            wayBack += refused.err().replaceFirst("(?s).*( --overwrite-cut-over \\S+).*", "$1");
+        }
+        try (Running back = new Running(words(wayBack, fresh.uri(), backTo))) {
             await().atMost(BOUND)
                     .untilAsserted(() -> assertThat(old.primary(0).command("GET", "{1bz}later"))
                             .as(back.toString())

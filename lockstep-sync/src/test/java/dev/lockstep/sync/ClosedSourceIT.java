@@ -144,6 +144,25 @@ class ClosedSourceIT {
         }
     }
 
+    @Test
+    void theWayBackToAReopenedSourceMustNameTheCutOver() throws InterruptedException {
+        try (LocalDeployment a = LocalRedis.standalone().start();
+                LocalDeployment b = LocalRedis.standalone().start()) {
+            Copies.fill(a, "order:", 20, 1);
+            cutOver(Copies.slow(a, b, spool));
+            CutOverOrder.reopenSource(Deployment.parse(a.uri()), Assertions::fail);
+            Copies.fill(a, "order:", 30, 1);
+            SyncSettings back = Copies.slow(b, a, spool).existing(Existing.REPLACE);
+
+            assertThatThrownBy(() -> back.start().close()).hasMessageContaining("--overwrite-cut-over");
+            assertThat(back.preflight().obstacles().toString()).contains("has been open to writes");
+            assertThat(Copies.count(a, "order:")).isEqualTo(30);
+
+            Copies.inStep(back.overwriteCutOver(Instant.now()), BOUND).close();
+            assertThat(Copies.count(a, "order:")).isEqualTo(20);
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void aSourceThatMustStayOpenNeedsTheOptionBeforeAnyPause(boolean isFiltered) throws InterruptedException {

@@ -10,6 +10,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Tag;
@@ -83,6 +84,33 @@ class OverwriteIT {
             assertThat(settings.preflight().obstacles()).isEmpty();
             copy(settings);
             SyncIT.assertEqual(source, target);
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"PSYNC", "KEY_BY_KEY"})
+    void aSecondRunKeepsWhatAnApplicationHasWrittenToTheTarget(Way way) throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("repl-backlog-size", "16kb")
+                        .start();
+                LocalDeployment target = server()) {
+            SyncSettings settings = Copies.slow(source, target, spool).way(way);
+            Copies.fill(source, "order:", 100, 1);
+            copy(settings);
+            Copies.fill(source, "order:", 100, 1_000); // beyond the backlog
+            assertThat(settings.preflight().obstacles()).isEmpty();
+            copy(settings);
+
+            target.primary().command("RPUSH", "jobs", "1");
+            Copies.fill(source, "order:", 100, 2_000);
+
+            assertThat(settings.preflight().obstacles().toString())
+                    .contains("Another client has written to the target");
+            isRefused(settings, "Another client has written to the target", "--accept-loss");
+            assertThat(Copies.count(target, "jobs")).isOne();
+            copy(settings.acceptLoss(Instant.now()));
+            SyncIT.assertEqual(source, target);
+            assertThat(settings.preflight().obstacles()).isEmpty();
         }
     }
 

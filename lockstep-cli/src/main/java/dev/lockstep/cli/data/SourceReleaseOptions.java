@@ -19,8 +19,10 @@ final class SourceReleaseOptions {
     @Option(
             names = "--hold",
             paramLabel = "TIME",
-            description = "How long to keep writes on the source paused after the cut-over, at least 10s. Default: 60s"
-                    + " with --leave-source-open, otherwise not at all.",
+            description =
+                    "How long to keep writes on the source paused after the cut-over: 0s, or at least 10s. Default: 60s"
+                            + " with --leave-source-open, otherwise 0s.",
+            converter = HoldConverter.class,
             order = 24)
     private @Nullable Duration hold;
 

@@ -157,9 +157,8 @@ public final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--accept-loss",
             paramLabel = "TIME",
-            description =
-                    "Follow a source that has lost writes, and remove them from the target too. TIME is the one in"
-                            + " sync's error message, and accepts no later loss. For a cache, 'always' accepts every loss.",
+            description = "Remove writes from the target that the source has lost, or never had. TIME is the one in"
+                    + " sync's error message, and accepts no later loss. For a cache, 'always' accepts every loss.",
             converter = EventTimeConverter.OrAlways.class,
             order = 15)
     private Instant acceptLoss = Instant.EPOCH;

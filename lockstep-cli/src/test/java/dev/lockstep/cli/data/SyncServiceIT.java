@@ -146,6 +146,13 @@ class SyncServiceIT {
         }
     }
 
+    @Test
+    void aRehearsalNeedsNoHold() {
+        Run run = Run.of("cut-over", "--to", "127.0.0.1:1", "--leave-source-open", "--hold", "0s");
+
+        assertThat(run.code()).as("it gets as far as connecting").isEqualTo(4);
+    }
+
     @ParameterizedTest
     @ValueSource(
             strings = {

@@ -52,6 +52,7 @@ final class CopyStartup {
     private final PreflightRun preflight;
     private final PsyncSupport psyncSupport;
     private final InspectedDeployment inspectedSource;
+    private boolean hasReopenedTarget;
 
     CopyStartup(
             ServerAccess source,
@@ -106,9 +107,10 @@ final class CopyStartup {
         }
         preflight.checkSelection();
         try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
-            new OverwriteCheck(source, primaries, context).requireConsent(false);
+            new OverwriteCheck(source, primaries, context).requireConsent(false, true);
         }
         WriteBlock.Reopened reopened = WriteBlock.lift(context.target());
+        hasReopenedTarget = true;
         LOG.info("Reopened the target, which a cut-over had closed to writes");
         reopened.warnings().forEach(warning -> LOG.warn("{}", warning));
     }
@@ -141,7 +143,8 @@ final class CopyStartup {
             preflight.checkMapping(psyncSupport);
             preflight.checkSelection();
         }
-        TargetPreparation preparation = new TargetPreparation(context, events, source, inspectedSource);
+        TargetPreparation preparation =
+                new TargetPreparation(context, events, source, inspectedSource, hasReopenedTarget);
         CopyRecord storedRecord = preparation.prepare(existing);
         try {
             preflight.checkOtherCopies(); // a copy in the other direction may have begun at the same time

@@ -7,6 +7,7 @@ import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.copier.ForeignWrites;
 import dev.lockstep.sync.internal.copier.IdleCopier;
 import dev.lockstep.sync.internal.copier.SourceCopier;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -147,6 +148,7 @@ public final class RunningCopy implements AutoCloseable {
         this.context = startup.context();
         this.copyMethod = startup.copyMethod();
         closers.push(this::markIfFinished);
+        closers.push(this::recordStop);
         this.copier = startCopier(startup.storedRecord());
     }
 
@@ -398,6 +400,28 @@ public final class RunningCopy implements AutoCloseable {
             LOG.debug("Sync failed after it had caught up", e);
         }
         close();
+    }
+
+    private void recordStop() {
+        if (isCuttingOver.get()
+                || context.selection().sharesTarget()
+                || !context.options().member.isOnly()) {
+            return;
+        }
+        boolean interrupted = Thread.interrupted(); // as after Ctrl-C
+        try {
+            context.lease().throwIfLost();
+            try (TargetNodes primaries = context.connect()) {
+                new ForeignWrites(primaries).onStop();
+            }
+        } catch (RetryLaterException | OperatorNeededException e) {
+            LOG.debug("Cannot record the stop in the target: {}", e.getMessage());
+        } catch (InterruptedException e) {
+            interrupted = true;
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     private void markIfFinished() {

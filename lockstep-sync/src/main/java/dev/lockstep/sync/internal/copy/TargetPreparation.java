@@ -4,6 +4,7 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.copier.ForeignWrites;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.preflight.InspectedDeployment;
@@ -46,8 +47,16 @@ final class TargetPreparation {
     private final CopyEvents events;
     private final ServerAccess sourceAccess;
     private final InspectedDeployment source;
+    private final boolean wasClosed;
 
-    TargetPreparation(CopyContext context, CopyEvents events, ServerAccess sourceAccess, InspectedDeployment source) {
+    /** @param wasClosed whether this start has reopened the target */
+    TargetPreparation(
+            CopyContext context,
+            CopyEvents events,
+            ServerAccess sourceAccess,
+            InspectedDeployment source,
+            boolean wasClosed) {
+        this.wasClosed = wasClosed;
         this.sourceAccess = sourceAccess;
         this.context = context;
         this.options = context.options();
@@ -69,12 +78,13 @@ final class TargetPreparation {
         }
         if (resumes) {
             checkSelection(stored.selection());
-            if (isUpToDate(stored)) {
-                return stored;
-            }
         }
         try (TargetNodes primaries = context.connect()) {
             TargetStore store = new TargetStore(primaries);
+            new ForeignWrites(primaries).onStart();
+            if (resumes && isUpToDate(stored)) {
+                return stored;
+            }
             // Check again under the lease: its previous holder may just have cut over.
             String cutOverError = CutOverMark.rejectionReason(CutOverMark.read(store.connection()), options);
             if (cutOverError != null) {
@@ -123,7 +133,8 @@ final class TargetPreparation {
     private CopyRecord startNewCopy(TargetNodes primaries, TargetStore store, CopyRecord stored, boolean isOtherSource)
             throws RetryLaterException, InterruptedException {
         ExistingKeys existing = new ExistingKeys(primaries, context);
-        boolean ownsKeys = new OverwriteCheck(sourceAccess, primaries, context).requireConsent(isOtherSource);
+        boolean ownsKeys =
+                new OverwriteCheck(sourceAccess, primaries, context).requireConsent(isOtherSource, wasClosed);
         register(store);
         if (options.existing == Existing.REPLACE) {
             long keyCount = existing.roughCount();

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
@@ -21,6 +22,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 
 /** Keeps a new copy from deleting or overwriting data in its target without the user's consent. It only reads. Confined to one thread. */
 public final class OverwriteCheck {
@@ -41,11 +43,13 @@ public final class OverwriteCheck {
      * Returns whether the target's keys are the copy's to replace, although {@code --existing} does not say so.
      *
      * @param isOtherSource whether the target has the record of a copy from another source
+     * @param wasClosed whether the target was closed by a cut-over when this copy started
      * @throws SyncException if the copy must not begin
      */
-    public boolean requireConsent(boolean isOtherSource) throws RetryLaterException, InterruptedException {
+    public boolean requireConsent(boolean isOtherSource, boolean wasClosed)
+            throws RetryLaterException, InterruptedException {
         if (options.existing != Existing.FAIL) {
-            requireInverseSelection();
+            checkWayBack(wasClosed);
             return false;
         }
         if (overwritesCutOver() || (!isOtherSource && isOwnCopyWithoutRecords())) {
@@ -91,22 +95,46 @@ public final class OverwriteCheck {
         }
     }
 
-    /**
-     * A source that was cut over from a copy of some keys lacks all the others. Consent to the way back is no consent to lose those, so
-     * each key that the copy would replace must have been copied, and must get its former name again.
-     */
-    private void requireInverseSelection() throws RetryLaterException, InterruptedException {
+    /** If the source was itself cut over, consent to the way back is no consent to lose what it never had. */
+    private void checkWayBack(boolean wasClosed) throws RetryLaterException, InterruptedException {
         List<CutOverMark> marks;
+        boolean wasPromoted;
         try (ServerConnection probe = source.probe(source.primaries().get(0))) {
             marks = CutOverMark.read(probe);
+            wasPromoted = !probe.call("HGETALL", MetadataKeys.UNNAMED.promotionKey())
+                    .elements()
+                    .isEmpty();
         } catch (ErrorReplyException e) {
             return; // the check for replication loops has reported the missing permission
         }
         CutOverMark latest =
                 marks.stream().max(Comparator.comparing(CutOverMark::time)).orElse(null);
-        if (latest == null || latest.selection().isAll() || !latest.time().isAfter(options.overwritesCutOverUpTo)) {
+        if (latest == null || !latest.time().isAfter(options.overwritesCutOverUpTo)) {
             return;
         }
+        if (!latest.selection().isAll()) {
+            requireInverseSelection(marks, latest);
+        } else if (!wasClosed
+                && !wasPromoted
+                && isTarget(latest.source())
+                && new ExistingKeys(target, context).roughCount() > 0) {
+            throw new SyncException("The target has been open to writes since it was cut over to the source at "
+                    + latest.time()
+                    + ", so it may have newer data than the source. Nothing was changed. If no application"
+                    + " uses the target, add --overwrite-cut-over " + latest.time());
+        }
+    }
+
+    private boolean isTarget(String uri) {
+        return context.target().deployment().seeds().stream()
+                .anyMatch(seed -> Pattern.compile("[/@,]" + Pattern.quote(seed.toString()) + "\\b")
+                        .matcher(uri)
+                        .find());
+    }
+
+    /** Each key that the copy would replace must have been copied to the source, and must get its former name again. */
+    private void requireInverseSelection(List<CutOverMark> marks, CutOverMark latest)
+            throws RetryLaterException, InterruptedException {
         boolean flushes =
                 options.existing == Existing.WIPE && !context.metadataKeys().isNamed();
         TargetKeyScan.of(

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.server.WriteBlock;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.SourceLossGuard;
@@ -33,14 +34,16 @@ final class TargetDataCheck {
             SourceLossGuard guard = new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS);
             boolean isOtherSource = stored.isStarted() && !sourceSide.isSourceOf(stored);
             if (!stored.isStarted() || (isOtherSource && !guard.checkOtherSource(sourceSide.configuredAddress()))) {
-                new OverwriteCheck(source, primaries, context).requireConsent(isOtherSource);
+                new OverwriteCheck(source, primaries, context)
+                        .requireConsent(isOtherSource, WriteBlock.isBlocked(context.target()));
                 return List.of();
             }
             for (Shard shard : source.shardsWithSlots()) {
                 try (ServerConnection primary =
                         source.probe(ShardNodes.primary(shard).address())) {
-                    String loss = new LossDetector(context, primaries, guard)
-                            .findLoss(primary, SlotRange.toSet(shard.slots()));
+                    LossDetector detector = new LossDetector(context, primaries, guard);
+                    String loss = detector.canContinue(primary) ? null : detector.findForeignWrites();
+                    loss = loss != null ? loss : detector.findLoss(primary, SlotRange.toSet(shard.slots()));
                     if (loss != null) {
                         return List.of(new Finding(Weight.FAILS, loss, ""));
                     }

@@ -97,9 +97,10 @@ final class SnapshotChecks {
     private void checkLoss(@Nullable ShardRecord stored) throws RetryLaterException, InterruptedException {
         SourceLossGuard guard = session.lossGuard();
         boolean isFirstCopy = stored == null && !guard.wasLive() && !guard.hasRecordedLoss();
-        if (isFirstCopy
-                || (stored != null
-                        && stored.replicationId().equals(generation.origin().replicationId()))) {
+        LossDetector detector = new LossDetector(context, session.primaries(), guard);
+        boolean isSameHistory = stored != null
+                && stored.replicationId().equals(generation.origin().replicationId());
+        if (isFirstCopy || (isSameHistory && !guard.isLossAccepted() && detector.findForeignWrites() == null)) {
             return;
         }
         // The primary is checked, which proves nothing about a snapshot with another replication ID.
@@ -108,8 +109,7 @@ final class SnapshotChecks {
             throw new RetryLaterException(Message.of("sync.psync.snapshot-id"));
         }
         try {
-            new LossDetector(context, session.primaries(), guard)
-                    .check(session.reader().connection(), session.slots().get());
+            detector.check(session.reader().connection(), session.slots().get());
         } catch (SourceLostDataException e) {
             // the source may have its data back at the next start
             session.source().abandon(generation, "the source has lost writes");

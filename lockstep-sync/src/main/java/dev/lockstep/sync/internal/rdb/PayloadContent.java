@@ -7,7 +7,6 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.EnumSet;
-import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -55,7 +54,10 @@ public final class PayloadContent {
         for (long strings = 2 * window.readCount(); strings > 0; strings--) {
             window.skipString();
         }
-        hash = Objects.hash(window.readLength(), window.readLength(), window.readLength());
+        // The length, and the two parts of the last ID.
+        for (int i = 0; i < 3; i++) {
+            hash = 31 * hash + window.readLength();
+        }
     }
 
     private void add(RdbType type, LazyString name, @Nullable LazyString content)

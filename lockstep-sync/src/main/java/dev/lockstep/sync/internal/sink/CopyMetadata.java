@@ -23,6 +23,12 @@ public final class CopyMetadata {
         /** For each shard: the epoch millisecond at which its copy last became live. */
         LIVE_AT(true),
 
+        /** The write calls of each server of the target when the copy stopped, until it starts again. */
+        STOP_CALLS(false),
+
+        /** Present once another client is known to have written to the target, until the user accepts a full copy. */
+        FOREIGN_WRITES(false),
+
         /** The addresses that the user had given for the source when a shard was last live. */
         SOURCE(false),
         /** The number and the server of a shard that has lost writes, until the user accepts that or the shard is live. */
