@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -141,6 +142,23 @@ class ClosedSourceIT {
             assertThat(settingsOf(a)).isEqualTo(before);
             assertThat(Copies.count(a, "order:")).isEqualTo(30);
             rejectsWrites(b.primary());
+        }
+    }
+
+    @Test
+    void aBackupOfAClosedSourceIsStale() throws InterruptedException {
+        Path folder = spool.resolve("backup");
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                RunningBackup backup = new RunningBackup(RunningBackup.of(source, folder), folder)) {
+            backup.awaitMoment();
+
+            cutOver(Copies.slow(source, target, spool));
+
+            await().atMost(BOUND)
+                    .untilAsserted(
+                            () -> assertThat(BackupState.staleReason(folder).orElse(""))
+                                    .contains("has closed the source"));
         }
     }
 

@@ -81,12 +81,19 @@ record CutOverFacts(
             return;
         }
         output.line("The source is closed: it answers reads, and rejects writes with NOREPLICAS. To undo that, run: "
-                + Output.commandName() + " reopen '" + from + "'");
+                + Output.commandName() + " reopen '" + withoutPasswords(from) + "'");
         if (!openAfterRestart.isEmpty()) {
             output.line(
                     "A restart would reopen " + String.join(", ", openAfterRestart)
                             + ", whose configuration could not be saved. Shut the source down once the application has switched.");
         }
+    }
+
+    /** Removes the masks, so that a command takes the passwords from the environment. */
+    static String withoutPasswords(String uri) {
+        return uri.replace("://:***@", "://")
+                .replace(":***@", ":@")
+                .replaceFirst("&sentinelPassword=\\*{3}|sentinelPassword=\\*{3}&|\\?sentinelPassword=\\*{3}(?!&)", "");
     }
 
     /** The application has its own user. */

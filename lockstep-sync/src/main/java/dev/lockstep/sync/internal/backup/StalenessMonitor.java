@@ -9,17 +9,20 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Objects;
 import java.util.function.LongSupplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Maintains a backup's {@link StaleMarkerFile}. A backup is stale if its source no longer gets the application's writes: the application
- * uses another primary, another server has taken the source's address, or the source is the target of a sync that has stopped. The backup
+ * uses another primary, another server has taken the source's address, a cut-over has closed the source, or it is the target of a sync that
+ * has stopped. The backup
  * continues regardless, since other clients may still write there. Confined to one thread.
  */
 final class StalenessMonitor implements AutoCloseable {
 
     private final AbandonmentWatcher abandonment;
     private final StoppedCopyDetector stoppedCopyDetector;
+    private final ClosedSourceDetector closedSourceDetector;
     private final Path folder;
     private final BackupListener listener;
 
@@ -33,6 +36,7 @@ final class StalenessMonitor implements AutoCloseable {
     StalenessMonitor(ServerAccess source, Path folder, BackupListener listener, LongSupplier nanoClock) {
         this.abandonment = AbandonmentWatcher.start(source, "backup", nanoClock);
         this.stoppedCopyDetector = new StoppedCopyDetector(source, listener::event);
+        this.closedSourceDetector = new ClosedSourceDetector(source);
         this.folder = folder;
         this.listener = listener;
         this.warnings = new BackupWarnings(listener::warning);
@@ -47,9 +51,14 @@ final class StalenessMonitor implements AutoCloseable {
      */
     boolean update(@Nullable Instant latestRestorable, @Nullable String replacedReason, Instant now)
             throws InterruptedException {
-        String stoppedCopyReason = stoppedCopyDetector.poll(now);
-        String reason =
-                stoppedCopyReason != null ? stoppedCopyReason : Objects.toString(abandonment.problem(), replacedReason);
+        String reason = Stream.of(
+                        stoppedCopyDetector.poll(now),
+                        closedSourceDetector.poll(now),
+                        Objects.toString(abandonment.problem(), null),
+                        replacedReason)
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
         try {
             if (reason != null) {
                 freshSince = null;
@@ -83,5 +92,6 @@ final class StalenessMonitor implements AutoCloseable {
     public void close() {
         abandonment.close();
         stoppedCopyDetector.close();
+        closedSourceDetector.close();
     }
 }

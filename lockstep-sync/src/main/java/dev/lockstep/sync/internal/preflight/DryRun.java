@@ -14,6 +14,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.server.WriteBlock;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
@@ -171,7 +172,9 @@ public final class DryRun {
         if (!options.endsByCutOver) {
             findings.add(new CutOverChecks(source, target, options).predictCutOver());
         }
-        findings.addAll(TargetProbes.checkRestore(target, metadataKeys()));
+        if (!WriteBlock.isBlocked(target)) {
+            findings.addAll(TargetProbes.checkRestore(target, metadataKeys()));
+        }
         findings.addAll(TargetProbes.checkLibraries(source, target, options.selection));
         findings.addAll(startChecks.findMappingConflicts(method));
         findings.addAll(ValueCompatibilityCheck.run(options, source, target));

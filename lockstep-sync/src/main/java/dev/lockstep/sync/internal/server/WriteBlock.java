@@ -47,12 +47,18 @@ public final class WriteBlock {
 
     /** Whether a primary shows that it is closed. */
     public static boolean isBlocked(ServerAccess deployment) throws RetryLaterException, InterruptedException {
-        return deployment
-                .queryEach(deployment.primaries(), server -> {
-                    String value = server.setting(MIN_REPLICAS);
-                    return value != null && value.matches("\\d{1,9}") && isBlockingValue(Long.parseLong(value));
-                })
-                .contains(true);
+        try {
+            return deployment
+                    .queryEach(deployment.primaries(), WriteBlock::isBlocked)
+                    .contains(true);
+        } catch (OperatorNeededException e) {
+            return false;
+        }
+    }
+
+    /** @throws OperatorNeededException if the server does not show its settings */
+    public static boolean isBlocked(ServerConnection server) throws RetryLaterException, InterruptedException {
+        return isBlockingValue(read(server, MIN_REPLICAS));
     }
 
     /** Why a reachable server cannot be closed; null if all can. Changes nothing. */
@@ -127,8 +133,7 @@ public final class WriteBlock {
 
     private boolean persist(NodeAddress node) throws InterruptedException {
         try (ServerConnection server = deployment.probe(node)) {
-            return isBlockingValue(read(server, MIN_REPLICAS))
-                    && server.callOrError("CONFIG", "REWRITE") instanceof Reply.Status;
+            return isBlocked(server) && server.callOrError("CONFIG", "REWRITE") instanceof Reply.Status;
         } catch (RetryLaterException | OperatorNeededException e) {
             return false;
         }
@@ -197,7 +202,7 @@ public final class WriteBlock {
 
     private static long read(ServerConnection server, String name) throws RetryLaterException, InterruptedException {
         String value = server.call("CONFIG", "GET", name).element(1).string();
-        if (value == null) {
+        if (value == null || !value.matches("\\d{1,18}")) {
             throw new OperatorNeededException(server + " does not show the setting " + name);
         }
         return Long.parseLong(value);

@@ -1,9 +1,11 @@
 package dev.lockstep.sync.internal.sink;
 
+import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.internal.ErrorCode;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -50,7 +52,17 @@ public final class LeaseKeeper implements AutoCloseable {
         } catch (RetryLaterException e) {
             keeper.close();
             throw new OperatorNeededException(
-                    "Cannot acquire the lease (write lock) on the target: " + e.getMessage(), e);
+                    "Cannot acquire the lease (write lock) on the target: " + e.getMessage()
+                            + (e.code() == ErrorCode.NOREPLICAS
+                                    ? ". If a cut-over has closed the target, run lockstep reopen"
+                                    : ""),
+                    e);
+        } catch (ErrorReplyException e) {
+            keeper.close();
+            throw new ErrorReplyException(
+                    "Cannot take the lease on the target. First check that this is the right deployment. "
+                            + e.getMessage(),
+                    e.error());
         } catch (RuntimeException | InterruptedException e) {
             keeper.close();
             throw e;

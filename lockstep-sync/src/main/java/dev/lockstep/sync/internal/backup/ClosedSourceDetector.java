@@ -1,0 +1,62 @@
+package dev.lockstep.sync.internal.backup;
+
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.WriteBlock;
+import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Shard;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Detects that a cut-over has closed a backup's source, so that the application writes elsewhere. Confined to one thread. */
+final class ClosedSourceDetector implements AutoCloseable {
+
+    private static final Duration INTERVAL = Duration.ofSeconds(5);
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
+
+    private final ServerAccess source;
+    private final SourceNodes nodes;
+
+    private Instant polledAt = Instant.EPOCH;
+    private boolean isClosed;
+
+    /** A server logs each refusal, so it is asked only once. */
+    private boolean isRefused;
+
+    ClosedSourceDetector(ServerAccess source) {
+        this.source = source;
+        this.nodes = new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, TIMEOUT);
+    }
+
+    /** Returns what was seen and what to do; null unless the source was closed when it last answered. */
+    @Nullable
+    String poll(Instant now) throws InterruptedException {
+        List<Shard> shards = source.shardsWithSlots();
+        if (!isRefused
+                && !shards.isEmpty()
+                && Duration.between(polledAt, now).abs().compareTo(INTERVAL) >= 0) {
+            polledAt = now;
+            try {
+                ServerConnection primary = nodes.connectionTo(shards.get(0).name());
+                // INFO has this field only if the server demands replicas.
+                isClosed = primary.call("INFO", "replication").info().field("min_slaves_good_slaves") != null
+                        && WriteBlock.isBlocked(primary);
+            } catch (RetryLaterException e) {
+                nodes.close();
+            } catch (OperatorNeededException e) {
+                isRefused = true;
+            }
+        }
+        return isClosed ? Message.of("sync.stale.closed").toString() : null;
+    }
+
+    @Override
+    public void close() {
+        nodes.close();
+    }
+}
