@@ -81,8 +81,58 @@ class ClosedSourceIT {
             assertThatThrownBy(() -> settings.start().close()).hasMessageContaining("--overwrite-cut-over");
             assertThat(target.primary().command("GET", "revenue")).isEqualTo("150");
 
+            CutOverOrder.reopenSource(Deployment.parse(source.uri()), Assertions::fail);
             Copies.inStep(settings.overwriteCutOver(Instant.now()), BOUND).close();
             Copies.inStep(settings, BOUND).close();
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void aTargetThatRestartsWithoutItsMarkIsNotOverwritten(boolean isPromoted) throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target =
+                        LocalRedis.standalone().config("appendonly", "no").start()) {
+            source.primary().command("SET", "revenue", "100");
+            SyncSettings settings = Copies.slow(source, target, spool);
+            Copies.inStep(settings, BOUND).close();
+            target.primary().command("SAVE");
+            if (isPromoted) {
+                Promotion.of(Deployment.parse(target.uri())).run(line -> {});
+                assertThatThrownBy(() -> settings.start().close()).hasMessageContaining("--overwrite-cut-over");
+            } else {
+                cutOver(settings);
+            }
+            LocalServer server = target.primary();
+            server.kill();
+            server.restart();
+            target.primary().command("SET", "revenue", "150");
+
+            assertThatThrownBy(() -> settings.start().close()).hasMessageContaining("--overwrite-cut-over");
+            if (!isPromoted) {
+                assertThatThrownBy(() ->
+                                settings.spool(spool.resolve("new")).start().close())
+                        .hasMessageContaining("has closed the source");
+            }
+            assertThat(target.primary().command("GET", "revenue")).isEqualTo("150");
+        }
+    }
+
+    @Test
+    void theWayBackFromATargetThatHasLostItsDataIsRefused() throws InterruptedException {
+        try (LocalDeployment a = LocalRedis.standalone().start();
+                LocalDeployment b = LocalRedis.standalone().start()) {
+            Copies.fill(a, "order:", 20, 1);
+            cutOver(Copies.slow(a, b, spool));
+            b.primary().restartEmpty();
+            b.primary().command("SET", "health", "ok");
+            SyncSettings back = Copies.slow(b, a, spool).existing(Existing.REPLACE);
+
+            assertThatThrownBy(() -> Copies.inStep(back, BOUND).close()).hasMessageContaining("may hold the last copy");
+            assertThat(Copies.count(a, "order:")).isEqualTo(20);
+
+            b.primary().command("FLUSHALL");
+            Copies.inStep(Copies.slow(a, b, spool), BOUND).close(); // an empty target may be filled again
         }
     }
 

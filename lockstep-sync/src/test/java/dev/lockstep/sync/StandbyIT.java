@@ -90,6 +90,34 @@ class StandbyIT {
     }
 
     @Tag("long")
+    @Test
+    void newWritesDoNotHideARestartFromASnapshotOlderThanTheCopy() throws InterruptedException {
+        Releases.assumeRedis7("6.2 keeps no history through a restart");
+        try (LocalDeployment source =
+                        LocalRedis.standalone().config("appendonly", "no").start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            LocalServer server = source.primary();
+            SyncSettings settings = Copies.slow(source, target, spool);
+            Copies.fill(source, "order:", 100, 1);
+            server.command("SAVE");
+            try (Sync sync = Copies.inStep(settings, BOUND)) {
+                Copies.fill(source, "order:", 110, 1);
+                await().atMost(BOUND).until(() -> Copies.count(target, "order:") == 110);
+                Copies.awaitInStep(sync, BOUND);
+                await().atMost(BOUND)
+                        .until(() -> target.primary().command("HGET", "lockstep:ck:{1bz}", "1:SYNCED") != null);
+            }
+
+            crash(server);
+            server.command(
+                    "EVAL", "for i = 1, 500 do redis.call('RPUSH', 'jobs', i) redis.call('LPOP', 'jobs') end", "0");
+
+            isRefused(settings, "older snapshot");
+            assertThat(Copies.count(target, "order:")).isEqualTo(110);
+        }
+    }
+
+    @Tag("long")
     @ParameterizedTest
     @CsvSource({"PSYNC, yes", "KEY_BY_KEY, yes", "PSYNC, no", "KEY_BY_KEY, no"})
     void aRestartThatLosesNothingNeedsNoConsent(Way way, String appendOnly) throws InterruptedException {

@@ -3,7 +3,6 @@ package dev.lockstep.sync.internal.backup;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.WriteBlock;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.topology.Message;
@@ -42,10 +41,7 @@ final class ClosedSourceDetector implements AutoCloseable {
                 && Duration.between(polledAt, now).abs().compareTo(INTERVAL) >= 0) {
             polledAt = now;
             try {
-                ServerConnection primary = nodes.connectionTo(shards.get(0).name());
-                // INFO has this field only if the server demands replicas.
-                isClosed = primary.call("INFO", "replication").info().field("min_slaves_good_slaves") != null
-                        && WriteBlock.isBlocked(primary);
+                isClosed = WriteBlock.isBlocked(nodes.connectionTo(shards.get(0).name()));
             } catch (RetryLaterException e) {
                 nodes.close();
             } catch (OperatorNeededException e) {

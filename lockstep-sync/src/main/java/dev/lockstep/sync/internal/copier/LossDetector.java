@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyMetadata;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.SourceLossGuard;
 import dev.lockstep.sync.internal.sink.TargetKeyScan;
@@ -17,6 +18,8 @@ import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.ServerVersion;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Locale;
@@ -119,7 +122,7 @@ public final class LossDetector {
             return null;
         }
         if (relation == Relation.ROLLED_BACK) {
-            return "it has restarted from an older snapshot";
+            return "it has restarted from an older snapshot, or without one";
         }
         if (guard.hasRecordedLoss()) {
             return "an earlier run found that, and no server with those writes has taken over";
@@ -149,16 +152,28 @@ public final class LossDetector {
         }
         for (ShardRecord record : records) {
             if (history.knows(record)) {
-                return history.relationTo(
-                        record,
-                        record.isKeywise()
-                                ? -1
-                                : store.readCheckpoints(record).values().stream()
-                                        .max(Long::compare)
-                                        .orElse(-1L));
+                return history.relationTo(record, lastWriteOffset(record));
+            }
+        }
+        for (ShardRecord record : records) {
+            Instant synced = new CopyMetadata(store, record.shardNumber()).readSyncedTime();
+            if (synced != null
+                    && history.hasDroppedHistoryWithin(
+                            Duration.ofMillis(context.wallClockMillis().getAsLong() - synced.toEpochMilli()))
+                    && lastWriteOffset(record) >= 0) {
+                return Relation.ROLLED_BACK;
             }
         }
         return Relation.UNKNOWN;
+    }
+
+    /** -1 if the target has taken no write from the stream. */
+    private long lastWriteOffset(ShardRecord record) throws RetryLaterException, InterruptedException {
+        return record.isKeywise()
+                ? -1
+                : store.readCheckpoints(record).values().stream()
+                        .max(Long::compare)
+                        .orElse(-1L);
     }
 
     /** @param isStrict whether the source's own changes must explain every difference */
@@ -178,7 +193,8 @@ public final class LossDetector {
             if (!explains(counts, keys)) {
                 counts = ChangeCounts.read(primary); // applications write meanwhile
                 if (!explains(counts, keys)) {
-                    return describe(keys) + ", which is more than it has changed since it started";
+                    return describe(keys) + ", which is more than it has changed since it started (if it was written to"
+                            + " while sync was away, it may have lost nothing)";
                 }
             }
         }

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.copier;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.SourceProcess;
 import dev.lockstep.topology.internal.InfoText;
+import java.time.Duration;
 import java.util.Objects;
 
 /**
@@ -11,8 +12,15 @@ import java.util.Objects;
  * @param replicationId empty if the server hides it
  * @param parentEndOffset the offset up to which it has the writes of {@code master_replid2}
  * @param wasReplica whether this process has ever replicated another
+ * @param keepsHistory whether a restart that loses nothing keeps the history as the parent: from Redis 7.0 on, without an append-only file
  */
-record SourceHistory(SourceProcess process, String replicationId, long parentEndOffset, boolean wasReplica) {
+record SourceHistory(
+        SourceProcess process,
+        String replicationId,
+        long parentEndOffset,
+        boolean wasReplica,
+        boolean keepsHistory,
+        Duration uptime) {
 
     /** How a primary's data relates to what the target has copied. */
     enum Relation {
@@ -35,13 +43,20 @@ record SourceHistory(SourceProcess process, String replicationId, long parentEnd
                 process,
                 Objects.requireNonNullElse(info.field("master_replid"), ""),
                 parentEndOffset,
-                replicatedBytes == null ? parentEndOffset >= 0 : !replicatedBytes.equals("0"));
+                replicatedBytes == null ? parentEndOffset >= 0 : !replicatedBytes.equals("0"),
+                replicatedBytes != null && "0".equals(info.field("aof_enabled")),
+                Duration.ofSeconds(info.number("uptime_in_seconds", 0)));
     }
 
     /** Whether this is the history of the record, or has branched off from it. */
     boolean knows(ShardRecord record) {
         return record.replicationId().equals(replicationId)
                 || record.replicationId().equals(process.parentReplicationId());
+    }
+
+    /** Whether it has restarted since this long ago, and would {@link #knows know} its earlier history if it had lost nothing. */
+    boolean hasDroppedHistoryWithin(Duration time) {
+        return keepsHistory && !wasReplica && uptime.compareTo(time.plusSeconds(1)) <= 0;
     }
 
     /**

@@ -31,6 +31,7 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.SlotRange;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
@@ -317,6 +318,7 @@ public final class RunningCopy implements AutoCloseable {
         if (!isCuttingOver.compareAndSet(false, true)) {
             throw new SyncException("A cut-over of this sync is already in progress or has completed");
         }
+        Instant start = Instant.ofEpochMilli(context.wallClockMillis().getAsLong());
         boolean done = false;
         try {
             CutOver result = task.run();
@@ -326,7 +328,7 @@ public final class RunningCopy implements AutoCloseable {
             throw e.toApiException();
         } finally {
             if (done) {
-                context.lease().pin().onHandedOver(context.wallClockMillis().getAsLong());
+                context.lease().pin().onHandedOver(start);
                 closers.push(task::close);
             } else {
                 // Undo the hand-over: remove the mark that blocks later copies, and again allow a member to write only

@@ -157,7 +157,7 @@ public final class DryRun {
         findings.addAll(memberConflicts);
         // A cut-over ends a copy and hands the target to the application. It leaves a mark there, which blocks a
         // restarted copy.
-        List<Finding> conflicts = new ArrayList<>(startChecks.checkCutOverMarks());
+        List<Finding> conflicts = new ArrayList<>(startChecks.checkCutOverMarks(time -> {}));
         conflicts.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
         findings.addAll(conflicts);
         if (new Preflight(conflicts).isClear()) { // otherwise its advice would mislead

@@ -18,6 +18,7 @@ import dev.lockstep.sync.internal.sink.ExistingKeys;
 import dev.lockstep.sync.internal.sink.FunctionLibraries;
 import dev.lockstep.sync.internal.sink.TargetKeyScan;
 import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetSweep;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -109,20 +110,27 @@ public final class OverwriteCheck {
         }
         CutOverMark latest =
                 marks.stream().max(Comparator.comparing(CutOverMark::time)).orElse(null);
+        if (latest == null && wasClosed && hasKeys()) {
+            throw new SyncException(
+                    "A cut-over has closed the target, but the source has no mark of one. It may be another"
+                            + " deployment, or have lost its data, and the target may hold the last copy. Nothing was changed. To"
+                            + " overwrite the target anyway, first run lockstep reopen for it");
+        }
         if (latest == null || !latest.time().isAfter(options.overwritesCutOverUpTo)) {
             return;
         }
         if (!latest.selection().isAll()) {
             requireInverseSelection(marks, latest);
-        } else if (!wasClosed
-                && !wasPromoted
-                && isTarget(latest.source())
-                && new ExistingKeys(target, context).roughCount() > 0) {
+        } else if (!wasClosed && !wasPromoted && isTarget(latest.source()) && hasKeys()) {
             throw new SyncException("The target has been open to writes since it was cut over to the source at "
                     + latest.time()
                     + ", so it may have newer data than the source. Nothing was changed. If no application"
                     + " uses the target, add --overwrite-cut-over " + latest.time());
         }
+    }
+
+    private boolean hasKeys() throws RetryLaterException, InterruptedException {
+        return new TargetSweep(target, SlotSets.all(), options.selection).hasKeys();
     }
 
     private boolean isTarget(String uri) {

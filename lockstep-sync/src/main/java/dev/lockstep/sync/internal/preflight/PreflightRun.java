@@ -16,9 +16,11 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.server.WriteBlock;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.CutOverMark;
+import dev.lockstep.sync.internal.sink.TargetIdentity;
 import dev.lockstep.sync.internal.sink.TargetPin;
 import dev.lockstep.sync.internal.source.KeyConflicts;
 import dev.lockstep.sync.internal.source.PsyncSupport;
@@ -27,6 +29,7 @@ import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -35,6 +38,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -264,10 +268,28 @@ public final class PreflightRun {
         }
     }
 
-    /** Reports a failure if the target has a marker showing that a cut-over has already handed it to the application. */
-    List<Finding> checkCutOverMarks() throws RetryLaterException, InterruptedException {
+    /**
+     * Reports a failure if a cut-over has handed the target to the application, or may have.
+     *
+     * @param onMark receives the time of this copy's mark, if that is the obstacle
+     */
+    List<Finding> checkCutOverMarks(Consumer<Instant> onMark) throws RetryLaterException, InterruptedException {
         try (ServerConnection probe = target.probe(target.primaries().get(0))) {
-            String rejection = CutOverMark.rejectionReason(CutOverMark.read(probe), options);
+            List<CutOverMark> marks = CutOverMark.read(probe);
+            String rejection = CutOverMark.rejectionReason(marks, options);
+            if (rejection != null) {
+                CutOverMark.latestOf(metadataKeys(), marks)
+                        .map(CutOverMark::time)
+                        .ifPresent(onMark);
+            } else if (marks.isEmpty()
+                    && options.overwritesCutOverUpTo.equals(Instant.EPOCH)
+                    && WriteBlock.isBlocked(source)
+                    && TargetIdentity.holdsKeys(target, probe)) {
+                rejection =
+                        "Cannot sync: a cut-over has closed the source, so the target may have newer data. Nothing was"
+                                + " overwritten. Disable any automatic restart of this sync. If no application uses the target,"
+                                + " first run lockstep reopen for the source";
+            }
             return rejection == null ? List.of() : List.of(new Finding(Weight.FAILS, rejection, ""));
         } catch (ErrorReplyException e) {
             return List.of(new Finding(Weight.FAILS, String.valueOf(e.getMessage()), ""));
@@ -284,7 +306,7 @@ public final class PreflightRun {
         InspectedDeployment sourceSide =
                 retryAtSource(() -> InspectedDeployment.read(source, sources, MetadataKeys.UNNAMED));
         InspectedDeployment targetSide = retryAtTarget(() -> InspectedDeployment.read(target, targets, metadataKeys()));
-        throwOrWarn(retryAtTarget(this::checkCutOverMarks));
+        throwOrWarn(retryAtTarget(() -> checkCutOverMarks(time -> new TargetPin(target, options).onHandedOver(time))));
         throwOrWarn(sourceSide.checkOtherCopies(targetSide, options.selection));
         // A copy that was started by PSYNC cannot continue key by key. Only the record that was just read shows that.
         if (options.way == Way.KEY_BY_KEY && sourceSide.isSourceOf(targetSide.storedRecord())) {

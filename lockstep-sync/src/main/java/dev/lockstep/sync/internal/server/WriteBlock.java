@@ -58,7 +58,9 @@ public final class WriteBlock {
 
     /** @throws OperatorNeededException if the server does not show its settings */
     public static boolean isBlocked(ServerConnection server) throws RetryLaterException, InterruptedException {
-        return isBlockingValue(read(server, MIN_REPLICAS));
+        // INFO has this field only if the server demands replicas, so most servers need no CONFIG GET.
+        return server.call("INFO", "replication").info().field("min_slaves_good_slaves") != null
+                && isBlockingValue(read(server, MIN_REPLICAS));
     }
 
     /** Why a reachable server cannot be closed; null if all can. Changes nothing. */

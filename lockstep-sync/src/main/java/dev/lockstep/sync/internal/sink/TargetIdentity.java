@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param ids each is a kind, a space and a value
  */
-record TargetIdentity(Set<String> ids) {
+public record TargetIdentity(Set<String> ids) {
 
     /* Run IDs survive a flush, replication IDs a failover, and the IDs of cluster nodes the loss of a shard. A restart from an
      * append-only file keeps only the data, so the data has an ID too: the leading digits of the lease's epoch. Every release increments,
@@ -114,7 +114,7 @@ record TargetIdentity(Set<String> ids) {
     }
 
     /** Whether the deployment has any key besides the metadata of copies. If not, a copy can destroy nothing there. */
-    static boolean holdsKeys(ServerAccess target, ServerConnection node)
+    public static boolean holdsKeys(ServerAccess target, ServerConnection node)
             throws RetryLaterException, InterruptedException {
         return holdsKeys(node)
                 || (target.isSharded()

@@ -12,6 +12,7 @@ import dev.lockstep.topology.Message;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.security.SecureRandom;
+import java.time.Instant;
 import java.util.List;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -193,7 +194,9 @@ public final class TargetLease {
                 throw new RetryLaterException("another command is already promoting the target");
             }
             if (isPromoted) {
-                pin.onHandedOver(wallClockMillis.getAsLong());
+                pin.onHandedOver(CutOverMark.latestOf(metadataKeys, CutOverMark.read(node))
+                        .map(CutOverMark::time)
+                        .orElse(Instant.ofEpochMilli(wallClockMillis.getAsLong())));
             }
             lostReason = isPromoted
                     ? "Sync has stopped, because the target was promoted with cut-over --source-lost. Disable any"

@@ -16,6 +16,7 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
@@ -85,15 +86,9 @@ public final class TargetPin {
             return null;
         }
         if (pinned.matches(withStoredIds(TargetIdentity.ofServers(node, target.isSharded()), node))) {
-            // A mark has the better message, and records show that another process has begun a new copy.
+            // The mark has the better message.
             String end = describeEnd(pinned);
-            return end != null
-                            && CutOverMark.read(node).isEmpty()
-                            && TargetStore.readCopyRecord(node, options.selection.metadataKeys())
-                                            .selection()
-                                    == null
-                    ? end
-                    : null;
+            return end != null && CutOverMark.read(node).isEmpty() ? end : null;
         }
         return node
                 + " is not the target that this sync copied to before, and already holds keys. Check which server the"
@@ -113,14 +108,17 @@ public final class TargetPin {
     }
 
     /**
-     * Records that a cut-over or a promotion has ended the copy. Its mark does not survive a flush, after which an {@code --existing replace}
-     * in a service's configuration would overwrite the application's keys.
+     * Records that a cut-over or a promotion has ended the copy. Its mark does not survive a flush, or a restart of the target from an older
+     * snapshot.
+     *
+     * @param time not after the mark's, so that the same {@code --overwrite-cut-over} overrides both
      */
-    public synchronized void onHandedOver(long nowMillis) {
-        if (active && pinned != null) {
+    public synchronized void onHandedOver(Instant time) {
+        if (pinned != null) {
             Set<String> ids = new HashSet<>(pinned.ids());
-            ids.add(ENDED + Instant.ofEpochSecond(nowMillis / 1_000));
+            ids.add(ENDED + time.truncatedTo(ChronoUnit.SECONDS));
             latest = new TargetIdentity(ids);
+            active = true;
             save();
             active = false;
         }
