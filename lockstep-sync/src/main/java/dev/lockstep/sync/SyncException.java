@@ -48,7 +48,10 @@ public final class SyncException extends RuntimeException implements Message.Car
         return message;
     }
 
-    /** Whether the copy refuses to go on because the target has writes that the source lacks. {@link SyncSettings#acceptLoss} lets it go on. */
+    /**
+     * Whether the copy refuses to go on because the target has writes that the source lacks. {@link SyncSettings#acceptLoss} lets it
+     * go on.
+     */
     public boolean sourceLostData() {
         return sourceLostData;
     }

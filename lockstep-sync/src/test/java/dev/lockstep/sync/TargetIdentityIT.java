@@ -1,5 +1,7 @@
 package dev.lockstep.sync;
 
+import java.io.InputStream;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -118,6 +120,19 @@ class TargetIdentityIT {
         }
         assertThat(Copies.count(other, THEIR_KEYS)).isEqualTo(10);
         assertThat(Copies.count(other, "later:")).isZero();
+    }
+
+    @Test
+    void aStoredPinRecognisesItsTargetAndTheEndOfItsCopy() throws InterruptedException, IOException {
+        try (LocalDeployment target = LocalRedis.standalone().start();
+                InputStream sample = getClass().getResourceAsStream("/stored/06b1a55e/target.pin")) {
+            SyncSettings settings = copyTo(target.uri());
+            Copies.inStep(settings, BOUND).close();
+            Files.write(pinFile(), sample.readAllBytes());
+            target.primary().command("MSET", "key", "1", MetadataKeys.UNNAMED.leaseEpochKey(), "920584286000000001");
+
+            assertThatThrownBy(settings::start).hasMessageContaining("was handed to the application at 2027-01-09T07:19:10Z");
+        }
     }
 
     @Test

@@ -76,7 +76,8 @@ public record Switchover(
     /**
      * As {@link #run(TopologyWatcher, NodeAddress, Consumer)}.
      *
-     * @param acceptDifferences whether to go on, with a warning, as {@link Option#ACCEPT_DIFFERENCES} does. What could lose an acknowledged write is still refused
+     * @param acceptDifferences whether to go on, with a warning, as {@link Option#ACCEPT_DIFFERENCES} does. What could lose an
+     *     acknowledged write is still refused
      */
     public static Switchover run(
             TopologyWatcher watcher,

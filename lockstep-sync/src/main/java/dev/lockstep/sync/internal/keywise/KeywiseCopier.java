@@ -227,7 +227,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                                             detection));
                 }
                 source.checkConnections();
-                // Checks that the source has not lost its data, and records the copy's state in the target.
+                // Checks that the source has not lost writes, and records the copy's state in the target.
                 group.prepare(source);
                 if (group.size() > 1) {
                     source.close();

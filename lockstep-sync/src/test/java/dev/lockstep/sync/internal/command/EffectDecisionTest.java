@@ -216,7 +216,7 @@ class EffectDecisionTest {
                 .startsWith("refused: the target does not support MOVE to another database");
         assertThat(text(decide("COPY k l DB 1", renamed)))
                 .startsWith("refused: the target does not support COPY to another database")
-                .endsWith("--way key-by-key");
+                .endsWith("--way key-by-key --existing replace");
         assertThat(text(decide("COPY k l", renamed))).isEqualTo("read, or else: the target does not support COPY");
     }
 
