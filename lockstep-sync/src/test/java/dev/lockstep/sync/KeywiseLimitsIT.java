@@ -72,6 +72,7 @@ class KeywiseLimitsIT {
             // What a crash leaves of a value. No round looks at the copy's own keys in database 0.
             run(target, "RPUSH " + OWN.largeValueTempKey(5) + " a");
             target.primary().command("HSET", OWN.largeValueRegistryKey(), "0 5 5", "");
+            target.primary().command("HDEL", OWN.checkpointKey(0), "STOP_CALLS");
             try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
                 assertThat(target.primary().command("EXISTS", OWN.largeValueTempKey(5), OWN.largeValueRegistryKey()))
                         .isEqualTo(0L);

@@ -121,7 +121,8 @@ class PromotionIT {
     /** Leaves a stopped copy that has lagged, so that its expiry times have grace. */
     private void stopWhileLagging(SyncSettings settings, LocalDeployment source, LocalDeployment target)
             throws InterruptedException {
-        Sync sync = Copies.inStep(settings.keysPerSecond(2_000), BOUND);
+        // A filter leaves a third of the writes, which must still outrun the limit on a busy machine.
+        Sync sync = Copies.inStep(settings.keysPerSecond(settings.selection().isAll() ? 2_000 : 300), BOUND);
         try (sync) {
             write(source, 20_000);
             await().atMost(BOUND).until(() -> hasGrace(target));

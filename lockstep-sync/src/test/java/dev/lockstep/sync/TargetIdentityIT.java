@@ -1,7 +1,5 @@
 package dev.lockstep.sync;
 
-import java.io.InputStream;
-import dev.lockstep.sync.internal.key.MetadataKeys;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,8 +7,10 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -131,7 +131,8 @@ class TargetIdentityIT {
             Files.write(pinFile(), sample.readAllBytes());
             target.primary().command("MSET", "key", "1", MetadataKeys.UNNAMED.leaseEpochKey(), "920584286000000001");
 
-            assertThatThrownBy(settings::start).hasMessageContaining("was handed to the application at 2027-01-09T07:19:10Z");
+            assertThatThrownBy(settings::start)
+                    .hasMessageContaining("was handed to the application at 2027-01-09T07:19:10Z");
         }
     }
 
