@@ -48,7 +48,7 @@ class HelpLayoutTest {
                         .as("the groups of %s %s", name, option.longestName())
                         .filteredOn(group -> group.contains(option))
                         .hasSize(1);
-                assertThat(help).contains(option.longestName());
+                assertThat(help.replace("[no-]", "")).contains(option.longestName());
             }
         }
         assertThat(help).doesNotContain("Other options:");

@@ -227,7 +227,7 @@ class UsageTest {
         assertThat(Run.of("help", "Switch").err()).contains("Did you mean: lockstep watch or lockstep switchover?");
         assertThat(Run.of("frobnicate").err())
                 .contains(
-                        "Available commands: up, status, doctor, watch, switchover, proxy, sync, verify, cut-over, backup, restore, drill, help.");
+                        "Available commands: up, status, doctor, watch, switchover, proxy, sync, verify, cut-over, reopen, backup, restore, drill, help.");
     }
 
     @ParameterizedTest

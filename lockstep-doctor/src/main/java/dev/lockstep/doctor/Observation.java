@@ -5,6 +5,7 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.TopologyException;
@@ -165,6 +166,7 @@ public final class Observation implements AutoCloseable {
 
     /** A distant server may miss a poll during its queries, which abandons them. It is then queried again, with a longer timeout. */
     private ObservedFacts collectStatePatiently() {
+        awaitLateReplies();
         ObservedFacts facts = collectFacts(Rule.stateRules());
         boolean wasAbandoned = facts.shards().stream()
                 .flatMap(ShardServers::all)
@@ -260,7 +262,17 @@ public final class Observation implements AutoCloseable {
     /** Also tests logins, and queries servers that seem unreachable. */
     private ObservedFacts collectFactsThoroughly(List<Rule> rules) {
         awaitDiscovery();
+        awaitLateReplies();
         return collector.collect(Rule.requiredQueries(rules), /* thorough= */ true, System.nanoTime());
+    }
+
+    /** A server whose round trip exceeds the socket timeout counts as unreachable until each poll's reply arrives. */
+    private void awaitLateReplies() {
+        long deadlineNanos = System.nanoTime() + deployment.socketTimeout().toNanos();
+        while (nodes().anyMatch(node -> node.cause() == ProblemCause.SLOW_REPLY)
+                && System.nanoTime() - deadlineNanos < 0) {
+            pause(POLL_MILLIS);
+        }
     }
 
     private void awaitDiscovery() {

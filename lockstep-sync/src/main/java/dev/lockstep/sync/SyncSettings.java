@@ -81,8 +81,8 @@ public final class SyncSettings {
     }
 
     /**
-     * Whether a new copy and a cut-over are refused if the source has keys, but the patterns and databases select none of them. On if not
-     * set.
+     * Whether a new copy and a cut-over are refused if the source has keys, but the patterns and databases select none of them, and whether
+     * an empty source is refused if it would replace the target's keys. On if not set.
      */
     public SyncSettings failOnEmpty(boolean fail) {
         return with(next -> next.failsOnEmpty = fail);

@@ -87,6 +87,51 @@ class ClosedSourceIT {
         }
     }
 
+    @Test
+    void theWayBackFromAClusterWithAnEmptiedShardIsRefused() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target =
+                        LocalRedis.cluster().shards(3).replicas(0).start()) {
+            Copies.fill(source, "order:", 300, 1);
+            cutOver(Copies.slow(source, target, spool));
+            SyncSettings back =
+                    Copies.slow(target, source, spool.resolve("back")).existing(Existing.REPLACE);
+            assertThat(back.preflight().obstacles()).isEmpty();
+            target.primaries().stream()
+                    .filter(server -> List.of().equals(server.command("KEYS", "lockstep:ck:{1bz}*")))
+                    .findFirst()
+                    .orElseThrow()
+                    .restartEmpty();
+            await().atMost(BOUND)
+                    .ignoreException(SyncException.class) // until the cluster is up
+                    .untilAsserted(() -> assertThat(back.preflight().obstacles().toString())
+                            .contains("has restarted since the cut-over"));
+
+            assertThatThrownBy(() -> back.start().close()).hasMessageContaining("--overwrite-cut-over");
+            assertThat(Copies.count(source, "order:")).isEqualTo(300);
+        }
+    }
+
+    @Test
+    void theWayBackFromASnapshotOlderThanTheCutOverIsRefused() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target =
+                        LocalRedis.standalone().config("appendonly", "no").start()) {
+            source.primary().command("SET", "revenue", "100");
+            SyncSettings settings = Copies.slow(source, target, spool);
+            Copies.inStep(settings, BOUND).close();
+            LocalServer server = target.primary();
+            server.command("SAVE");
+            cutOver(settings);
+            server.kill();
+            server.restart();
+
+            SyncSettings back =
+                    Copies.slow(target, source, spool.resolve("back")).existing(Existing.REPLACE);
+            assertThatThrownBy(() -> back.start().close()).hasMessageContaining("may hold the last copy");
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void aTargetThatRestartsWithoutItsMarkIsNotOverwritten(boolean isPromoted) throws InterruptedException {

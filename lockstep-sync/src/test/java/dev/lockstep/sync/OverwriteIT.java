@@ -7,7 +7,9 @@ import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
+import io.lettuce.core.cluster.SlotHash;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -90,9 +92,7 @@ class OverwriteIT {
     @ParameterizedTest
     @EnumSource(names = {"PSYNC", "KEY_BY_KEY"})
     void aSecondRunKeepsWhatAnApplicationHasWrittenToTheTarget(Way way) throws InterruptedException {
-        try (LocalDeployment source = LocalRedis.standalone()
-                        .config("repl-backlog-size", "16kb")
-                        .start();
+        try (LocalDeployment source = serverWithSmallBacklog();
                 LocalDeployment target = server()) {
             SyncSettings settings = Copies.slow(source, target, spool).way(way);
             Copies.fill(source, "order:", 100, 1);
@@ -102,16 +102,109 @@ class OverwriteIT {
             copy(settings);
 
             target.primary().command("RPUSH", "jobs", "1");
+            isRefused(settings, "Another client has written to the target"); // the stream could overwrite them too
             Copies.fill(source, "order:", 100, 2_000);
 
-            assertThat(settings.preflight().obstacles().toString())
-                    .contains("Another client has written to the target");
             isRefused(settings, "Another client has written to the target", "--accept-loss");
             assertThat(Copies.count(target, "jobs")).isOne();
             copy(settings.acceptLoss(Instant.now()));
             SyncIT.assertEqual(source, target);
             assertThat(settings.preflight().obstacles()).isEmpty();
         }
+    }
+
+    @Test
+    void aStoppedTargetMayBeReshardedAndRefuseOtherStarts() throws InterruptedException {
+        try (LocalDeployment source = server();
+                LocalDeployment target =
+                        LocalRedis.cluster().shards(2).replicas(0).start()) {
+            SyncSettings settings = Copies.slow(source, target, spool);
+            Copies.fill(source, "{order}:", 200, 1);
+            copy(settings);
+
+            int slot = SlotHash.getSlot("order");
+            target.moveSlots(target.primary(slot), target.primary(slot < 8_192 ? 16_383 : 0), slot, slot)
+                    .run();
+            for (int i = 0; i < 5; i++) {
+                assertThatThrownBy(() -> copy(settings.include("{order}:1*")))
+                        .hasMessageContaining("different key selection");
+            }
+
+            copy(settings);
+        }
+    }
+
+    @Test
+    void aSecondRunKeepsTheKeysOfAnApplicationAfterTheTargetHasRestarted() throws InterruptedException {
+        try (LocalDeployment source = serverWithSmallBacklog();
+                LocalDeployment target = server()) {
+            SyncSettings settings = Copies.slow(source, target, spool);
+            Copies.fill(source, "order:", 100, 1);
+            copy(settings);
+            Copies.fill(target, "session:", 20, 1);
+            target.primary().command("SAVE");
+            LocalServer server = target.primary();
+            server.kill();
+            server.restart();
+            Copies.fill(source, "order:", 100, 1_000);
+
+            isRefused(settings, "Another client has written to the target", "--accept-loss");
+            assertThat(Copies.count(target, "session:")).isEqualTo(20);
+        }
+    }
+
+    @Test
+    void aTargetThatWasWrittenAfterItsRestartFromAnOlderSnapshotIsKept() throws InterruptedException {
+        try (LocalDeployment source = serverWithSmallBacklog();
+                LocalDeployment target =
+                        LocalRedis.standalone().config("appendonly", "no").start()) {
+            assumeFalse(target.serverVersion().contains("6.2"), "Requires total_net_repl_input_bytes");
+            SyncSettings settings = Copies.slow(source, target, spool);
+            LocalServer server = target.primary();
+            Copies.fill(source, "order:", 200, 1);
+            for (boolean isWritten : new boolean[] {false, true}) {
+                Sync sync = Copies.inStep(settings, BOUND);
+                try (sync) {
+                    server.command("SAVE");
+                }
+                server.kill();
+                server.restart();
+                if (isWritten) {
+                    server.command("RPUSH", "jobs", "1");
+                }
+                Copies.fill(source, "order:", 200, 1_000);
+            }
+
+            isRefused(settings, "Another client has written to the target", "--accept-loss");
+            assertThat(Copies.count(target, "jobs")).isOne();
+        }
+    }
+
+    @ParameterizedTest
+    @EnumSource(names = {"PSYNC", "KEY_BY_KEY"})
+    void aFullCopyKeepsWhatAnApplicationHasWrittenWhileTheCopyWasIdle(Way way) throws InterruptedException {
+        try (LocalDeployment source = serverWithSmallBacklog();
+                LocalDeployment target = server()) {
+            SyncSettings settings = Copies.slow(source, target, spool).way(way);
+            Copies.fill(source, "order:", 100, 1);
+            Sync sync = Copies.inStep(settings, BOUND);
+            try (sync) {
+                await().atMost(BOUND).until(() -> {
+                    target.primary()
+                            .command("SET", "session:" + target.primary().command("DBSIZE"), "1");
+                    return target.primary().command("HGET", "lockstep:ck:{1bz}", "FOREIGN_WRITES") != null;
+                });
+            }
+            long sessions = Copies.count(target, "session:");
+            Copies.fill(source, "order:", 100, 1_000);
+
+            isRefused(settings, "Another client has written to the target", "--accept-loss");
+            assertThat(Copies.count(target, "session:")).isEqualTo(sessions);
+        }
+    }
+
+    private static LocalDeployment serverWithSmallBacklog() {
+        return LocalRedis.standalone().config("repl-backlog-size", "16kb").start();
     }
 
     @Test

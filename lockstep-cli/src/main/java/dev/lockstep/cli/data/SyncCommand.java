@@ -169,7 +169,7 @@ public final class SyncCommand implements Callable<Integer> {
             fallbackValue = "true",
             defaultValue = "true",
             description = "Remember the target in the spool directory, and refuse to restart if --to later points to a"
-                    + " different, non-empty deployment. Default: on.",
+                    + " different, non-empty deployment, or the target has lost its cut-over mark. Default: on.",
             order = 15)
     private boolean pinTarget;
 
@@ -179,7 +179,8 @@ public final class SyncCommand implements Callable<Integer> {
             fallbackValue = "true",
             defaultValue = "true",
             description =
-                    "Refuse a new copy, and a cut-over, if the source has keys but none is selected. Default: on.",
+                    "Refuse a new copy, and a cut-over, if the source has keys but none is selected. Also refuse to replace the target's"
+                            + " keys with an empty source. Default: on.",
             order = 15)
     private boolean failOnEmpty;
 
@@ -420,7 +421,7 @@ public final class SyncCommand implements Callable<Integer> {
                     if (!isService() || !SyncService.needsOperator(e)) {
                         throw e;
                     }
-                    service.awaitOperator(e, log);
+                    service.awaitOperator(e, existing != Existing.FAIL, log);
                 }
             }
         }

@@ -66,20 +66,24 @@ final class SyncService implements AutoCloseable {
     /**
      * Reports the copy as hindered, and returns when a refused start should be tried again. A copy that has failed later waits for a
      * restart, since each attempt could cost the source a snapshot.
+     *
+     * @param overwrites whether the start may replace the target's keys. It is not tried again, since they may be in use by then
      */
-    void awaitOperator(RuntimeException failure, SyncLog log) throws InterruptedException {
-        boolean hasRun = sync != null;
+    void awaitOperator(RuntimeException failure, boolean overwrites, SyncLog log) throws InterruptedException {
+        boolean needsRestart = sync != null || overwrites;
         Message reason = Message.from(failure);
         boolean isNew = !reason.equals(stopReason);
         stopReason = reason;
         if (isNew) {
-            log.error(reason + ". Nothing is being copied. This process stays up and not ready"
-                    + (hasRun
+            // Separately, since the reason may end with an option to copy.
+            log.error(reason.toString());
+            log.error("Nothing is being copied. This process stays up and not ready"
+                    + (needsRestart
                             ? " until you restart it"
                             : ", and tries again every " + RETRY_INTERVAL.toSeconds() + " s"));
         }
         sync = null;
-        Thread.sleep(hasRun ? Long.MAX_VALUE : RETRY_INTERVAL.toMillis());
+        Thread.sleep(needsRestart ? Long.MAX_VALUE : RETRY_INTERVAL.toMillis());
     }
 
     void startComparing(Verify verify, Duration interval) {

@@ -150,11 +150,16 @@ class SyncCommandIT {
             };
             Run run = Run.of(words);
             assertThat(run.code()).isEqualTo(1);
-            assertThat(run.err()).contains("The source is empty, but the target is not. Nothing was deleted");
+            assertThat(run.err()).contains("The target already has 1 key", "not swapped");
+            assertThat(Run.of(with(words, "--dry-run")).out()).contains("not swapped");
+            Run replacing = Run.of(with(words, "--existing", "replace"));
+            assertThat(replacing.code()).isEqualTo(1);
+            assertThat(replacing.err()).contains("The source is empty, but the target is not");
+            assertThat(Run.of(with(words, "--existing", "wipe", "--dry-run")).out())
+                    .contains("The source is empty, but the target is not");
             assertThat(full.primary().command("GET", "precious")).isEqualTo("1");
-            assertThat(Run.of(with(words, "--dry-run")).out()).contains("Did you swap source and target?");
 
-            Run wanted = Run.of(with(words, "--existing", "replace"));
+            Run wanted = Run.of(with(words, "--existing", "replace", "--no-fail-on-empty"));
             assertThat(wanted.code()).isZero();
             assertThat(wanted.err())
                     .contains("The target already has 1 key. Keys that are not in the source will be deleted.");
@@ -268,18 +273,18 @@ class SyncCommandIT {
             String[] words = {
                 "sync", "--dry-run", "--from", source.uri() + SLOW, "--to", other.uri() + SLOW, "--spool", temp + "/dry"
             };
-            Run clear = Run.of(words);
+            Run clear = Run.of(with(words, "--existing", "replace"));
             assertThat(clear.code()).as(clear.err()).isZero();
             assertThat(clear.out())
                     .startsWith("ok       The source has 1 primary running redis ")
                     .contains("\nwarning  The target has 1 key. Sync will remove any keys that do not exist in"
                             + " the source.")
                     .endsWith("No blocking problems found. Nothing was changed.\n");
-            Run full = Run.of(with(words, "--existing", "fail", "--json"));
+            Run full = Run.of(with(words, "--json"));
             assertThat(full.code()).isEqualTo(1);
             JsonNode json = JsonMapper.shared().readTree(full.out());
             assertThat(json.get("ready").asBoolean()).isFalse();
-            assertThat(json.get("findings").toString()).contains("\"FAILS\",\"seen\":\"The target has 1 key");
+            assertThat(json.get("findings").toString()).contains("\"FAILS\",\"seen\":\"The target already has 1 key");
             assertThat(clear.out() + full.out()).doesNotContain("s3cret");
             assertThat(other.primary().command("DBSIZE")).isEqualTo(1L);
             assertThat(temp.resolve("dry")).doesNotExist();
@@ -298,7 +303,7 @@ class SyncCommandIT {
             assertThat(differing.code()).as(differing.err()).isEqualTo(3);
             assertThat(differing.out()).contains("\"cutOver\":false", "\"key\":\"extra\"");
             other.primary().command("DEL", "extra");
-            Run done = Run.of(with(words, "--cut-over", "--hold", "1s"));
+            Run done = Run.of(with(words, "--cut-over", "--hold", "1s", "--leave-source-open"));
             assertThat(done.code()).as(done.err()).isZero();
             assertThat(done.out())
                     .contains(
@@ -306,7 +311,8 @@ class SyncCommandIT {
                             "\nEQUAL: ",
                             "Point the application to redis://127.0.0.1:"
                                     + other.primary().port())
-                    .endsWith("and stay paused for another 10s. After that, the source accepts writes again.\n");
+                    .endsWith("and stay paused for another 10s. After that, the source accepts writes again, and they"
+                            + " will not reach the target.\n");
             assertThat(done.out() + differing.out()).doesNotContain("s3cret");
             assertThat(other.primary().command("DBSIZE"))
                     .isEqualTo(source.primary().command("DBSIZE"));

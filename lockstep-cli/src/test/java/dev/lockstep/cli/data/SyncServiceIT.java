@@ -103,7 +103,9 @@ class SyncServiceIT {
             target.primary().command("SET", "theirs", "1");
             String line = "sync --log --listen 0 --spool " + temp + " --from " + source.uri() + SLOW + " --to "
                     + target.uri() + SLOW;
-            awaitOperator(line, () -> {}, "--existing replace");
+            assertThat(awaitOperator(line, () -> {}, "--existing replace")).contains("tries again");
+            assertThat(awaitOperator(line + " --existing wipe --include none", () -> {}, "--no-fail-on-empty"))
+                    .contains("until you restart it");
             assertThat(Run.of((line + " --until-caught-up").split(" ", -1)).code())
                     .isOne();
 

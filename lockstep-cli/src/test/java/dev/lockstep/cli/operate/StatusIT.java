@@ -318,7 +318,7 @@ class StatusIT {
     void aDistantPrimaryIsCheckedToo() {
         try (LocalDeployment single = LocalRedis.standalone().links(true).start()) {
             single.primary().command("CONFIG", "SET", "min-replicas-to-write", "1");
-            single.clientLink(single.primary()).slow(Duration.ofMillis(150));
+            single.clientLink(single.primary()).slow(Duration.ofMillis(200));
 
             assertRefuses("NOREPLICAS", single);
         }

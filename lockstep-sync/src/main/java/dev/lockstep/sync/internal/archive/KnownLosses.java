@@ -31,7 +31,8 @@ public final class KnownLosses {
                 .map(segment -> {
                     String name = timeline.uniqueName(segment);
                     return text(segment.last(), name, latest)
-                            + ". If the loss was intended or is repaired, run backup --release " + name;
+                            + ". If the loss was intended or is repaired, run lockstep backup --dir DIR --release "
+                            + name;
                 });
     }
 

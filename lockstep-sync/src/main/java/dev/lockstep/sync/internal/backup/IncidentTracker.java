@@ -402,7 +402,7 @@ final class IncidentTracker {
                                 + " can be pinned, and '"
                                 + other
                                 + "' is already pinned because of a larger data loss. To pin the new one instead, run lockstep"
-                                + " backup --release "
+                                + " backup --dir DIR --release "
                                 + other)
                 .orElse("");
     }

@@ -7,7 +7,6 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SourceLostDataException;
 import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.ServerConnection;
-import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyMetadata;
 import dev.lockstep.sync.internal.sink.ShardRecord;
@@ -57,38 +56,12 @@ public final class LossDetector {
     public void check(ServerConnection primary, BitSet slots) throws RetryLaterException, InterruptedException {
         if (guard.isLossAccepted()) {
             guard.clearLoss();
-            new ForeignWrites(target).forget();
             return;
-        }
-        String foreignWrites = findForeignWrites();
-        if (foreignWrites != null) {
-            throw new SourceLostDataException(foreignWrites);
         }
         String loss = findLoss(primary, slots);
         if (loss != null) {
             throw guard.recordLoss(primary.node(), loss);
         }
-    }
-
-    /** Describes the writes of another client that a full copy would remove; null if none is known, or the user accepts that. */
-    public @Nullable String findForeignWrites() throws RetryLaterException, InterruptedException {
-        return new ForeignWrites(target).areKnown() && !guard.isLossAccepted()
-                ? "Another client has written to the target while sync was stopped, and the full copy that is needed now"
-                        + " would remove those writes. Sync has stopped, and has removed nothing. If the application uses the"
-                        + " target, end the copy with lockstep cut-over --source-lost. To discard those writes, restart sync with "
-                        + guard.acceptOption()
-                : null;
-    }
-
-    /** Whether the primary's backlog has the stream from the target's offset, so that no full copy is needed. */
-    public boolean canContinue(ServerConnection primary) throws RetryLaterException, InterruptedException {
-        ServerFacts facts = primary.facts();
-        SourceHistory history = SourceHistory.of(facts.info());
-        return facts.number("repl_backlog_active") == 1
-                && store.readCopyRecord().shards().stream()
-                        .anyMatch(record -> history.knows(record)
-                                && record.phase() != ShardRecord.Phase.DIVERGED
-                                && record.offset() + 1 >= facts.number("repl_backlog_first_byte_offset"));
     }
 
     /** Describes the loss and the ways out; null if there is none, or the user accepts it. It only reads. */
@@ -101,6 +74,12 @@ public final class LossDetector {
                         + ". Sync has stopped, and the target is unchanged. To keep those writes, promote the target with"
                         + " lockstep cut-over --source-lost, or back it up. To discard them, restart sync with "
                         + guard.acceptOption();
+    }
+
+    /** Describes the keys of the target that the primary lacks, if those are most of its slots' keys; otherwise null. It only reads. */
+    public @Nullable String findMostKeysMissing(ServerConnection primary, BitSet slots)
+            throws RetryLaterException, InterruptedException {
+        return compare(primary, primary.facts().version(), slots, false);
     }
 
     private @Nullable String findEvidence(ServerConnection primary, BitSet slots)

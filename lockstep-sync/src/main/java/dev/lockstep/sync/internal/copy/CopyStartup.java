@@ -46,13 +46,15 @@ final class CopyStartup {
     record Result(CopyContext context, LeaseKeeper leaseKeeper, CopyRecord storedRecord, CopyMethod copyMethod) {}
 
     private final ServerAccess source;
+    private final ServerAccess target;
     private final CopyOptions options;
     private final CopyEvents events;
     private final Function<CopyOptions, CopyContext> contextFactory;
     private final PreflightRun preflight;
     private final PsyncSupport psyncSupport;
     private final InspectedDeployment inspectedSource;
-    private boolean hasReopenedTarget;
+    /** On the way back, the target is a source that a cut-over has closed. */
+    private final boolean isTargetClosed;
 
     CopyStartup(
             ServerAccess source,
@@ -62,12 +64,14 @@ final class CopyStartup {
             Function<CopyOptions, CopyContext> contextFactory)
             throws InterruptedException {
         this.source = source;
+        this.target = target;
         this.options = options;
         this.events = events;
         this.contextFactory = contextFactory;
         this.preflight = new PreflightRun(source, target, options);
         this.psyncSupport = preflight.awaitPsyncSupport();
         preflight.requireCopyPossible(psyncSupport);
+        this.isTargetClosed = checkClosedTarget();
         // Throws if the source is itself a copy of the target, or another copy conflicts with this copy. The result
         // identifies the source.
         this.inspectedSource = preflight.checkOtherCopies();
@@ -76,7 +80,9 @@ final class CopyStartup {
 
     Result start() throws InterruptedException {
         try {
-            reopenTarget();
+            if (isTargetClosed) {
+                reopenTarget();
+            }
             CopyContext context = contextFactory.apply(
                     options.member.isOnly() ? options : options.withAssignment(getOrCreateAssignment()));
             LeaseKeeper leaseKeeper = LeaseKeeper.start(context);
@@ -99,18 +105,29 @@ final class CopyStartup {
         }
     }
 
-    /** On the way back, the target is a source that a cut-over has closed. It is reopened only for a copy that may overwrite it. */
-    private void reopenTarget() throws RetryLaterException, InterruptedException {
+    /**
+     * Returns whether the target is closed.
+     *
+     * @throws SyncException if it is, and the copy may not overwrite it
+     */
+    private boolean checkClosedTarget() throws InterruptedException {
         CopyContext context = contextFactory.apply(options.with(next -> next.member = Member.ONLY));
-        if (!WriteBlock.isBlocked(context.target())) {
-            return;
+        try {
+            if (!WriteBlock.isBlocked(target)) {
+                return false;
+            }
+            preflight.checkSelection();
+            try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
+                new OverwriteCheck(source, primaries, context).requireConsent(false, true);
+            }
+            return true;
+        } catch (RetryLaterException e) {
+            throw TargetPreparation.preparationFailed(e);
         }
-        preflight.checkSelection();
-        try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
-            new OverwriteCheck(source, primaries, context).requireConsent(false, true);
-        }
-        WriteBlock.Reopened reopened = WriteBlock.lift(context.target());
-        hasReopenedTarget = true;
+    }
+
+    private void reopenTarget() throws RetryLaterException, InterruptedException {
+        WriteBlock.Reopened reopened = WriteBlock.lift(target);
         LOG.info("Reopened the target, which a cut-over had closed to writes");
         reopened.warnings().forEach(warning -> LOG.warn("{}", warning));
     }
@@ -143,8 +160,7 @@ final class CopyStartup {
             preflight.checkMapping(psyncSupport);
             preflight.checkSelection();
         }
-        TargetPreparation preparation =
-                new TargetPreparation(context, events, source, inspectedSource, hasReopenedTarget);
+        TargetPreparation preparation = new TargetPreparation(context, events, source, inspectedSource, isTargetClosed);
         CopyRecord storedRecord = preparation.prepare(existing);
         try {
             preflight.checkOtherCopies(); // a copy in the other direction may have begun at the same time

@@ -151,6 +151,11 @@ public final class RunningCopy implements AutoCloseable {
         closers.push(this::markIfFinished);
         closers.push(this::recordStop);
         this.copier = startCopier(startup.storedRecord());
+        if (ForeignWrites.areDetectable(context)) {
+            closeOnShutdown(
+                    ForeignWriteMonitor.start(context, () -> isCuttingOver.get() ? List.of() : copier.progress()),
+                    ForeignWriteMonitor::close);
+        }
     }
 
     private SourceCopier startCopier(CopyRecord stored) {
@@ -405,16 +410,14 @@ public final class RunningCopy implements AutoCloseable {
     }
 
     private void recordStop() {
-        if (isCuttingOver.get()
-                || context.selection().sharesTarget()
-                || !context.options().member.isOnly()) {
+        if (isCuttingOver.get() || !ForeignWrites.areDetectable(context)) {
             return;
         }
         boolean interrupted = Thread.interrupted(); // as after Ctrl-C
         try {
             context.lease().throwIfLost();
             try (TargetNodes primaries = context.connect()) {
-                new ForeignWrites(primaries).onStop();
+                new ForeignWrites(primaries, context).onStop();
             }
         } catch (RetryLaterException | OperatorNeededException e) {
             LOG.debug("Cannot record the stop in the target: {}", e.getMessage());

@@ -81,7 +81,10 @@ final class TargetPreparation {
         }
         try (TargetNodes primaries = context.connect()) {
             TargetStore store = new TargetStore(primaries);
-            new ForeignWrites(primaries).onStart();
+            if (resumes) {
+                new ForeignWrites(primaries, context)
+                        .check(new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS));
+            }
             if (resumes && isUpToDate(stored)) {
                 return stored;
             }

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.apply.ValueWriter;
+import dev.lockstep.sync.internal.copier.ForeignWrites;
 import dev.lockstep.sync.internal.copier.LossDetector;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.SlotSets;
@@ -82,6 +83,7 @@ final class WorkerGroup {
         evictions.requireEvictionStopped();
         SourceLossGuard guard = new SourceLossGuard(context, store, records.copyRecordNumber());
         wasLiveBefore = !guard.primariesWhenLive().isEmpty();
+        new ForeignWrites(target, context).check(guard);
         for (SourcePrimaries.Primary primary : source.primaries()) {
             try (ServerConnection node = shared.source().probe(primary.address())) {
                 new LossDetector(context, target, guard).check(node, source.slotsOf(primary));

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.preflight;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.command.KeySelection;
+import dev.lockstep.sync.internal.copier.LossDetector;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
@@ -10,15 +11,23 @@ import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.ShardNodes;
 import dev.lockstep.sync.internal.sink.Canaries;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CutOverMark;
 import dev.lockstep.sync.internal.sink.ExistingKeys;
 import dev.lockstep.sync.internal.sink.FunctionLibraries;
+import dev.lockstep.sync.internal.sink.SourceLossGuard;
 import dev.lockstep.sync.internal.sink.TargetKeyScan;
 import dev.lockstep.sync.internal.sink.TargetNodes;
+import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.sink.TargetSweep;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -51,9 +60,14 @@ public final class OverwriteCheck {
             throws RetryLaterException, InterruptedException {
         if (options.existing != Existing.FAIL) {
             checkWayBack(wasClosed);
+            requireSourceKeys();
             return false;
         }
-        if (overwritesCutOver() || (!isOtherSource && isOwnCopyWithoutRecords())) {
+        if (overwritesCutOver()) {
+            requireSourceKeys();
+            return true;
+        }
+        if (!isOtherSource && isOwnCopyWithoutRecords()) {
             return true;
         }
         new ExistingKeys(target, context)
@@ -65,6 +79,26 @@ public final class OverwriteCheck {
             requireNoOtherLibraries();
         }
         return false;
+    }
+
+    /** Consent to replace the target's keys assumes that the source still has its own. */
+    private void requireSourceKeys() throws RetryLaterException, InterruptedException {
+        if (!options.failsOnEmpty) {
+            return;
+        }
+        for (NodeAddress primary : source.primaries()) {
+            try (ServerConnection probe = source.probe(primary)) {
+                if (!probe.keyspace().isEmpty()) {
+                    return;
+                }
+            }
+        }
+        if (hasKeys()) {
+            throw new SyncException(
+                    "The source is empty, but the target is not, and may hold the last copy of the data."
+                            + " Nothing was changed. Check that --from and --to are not swapped. To empty the target, add"
+                            + " --no-fail-on-empty");
+        }
     }
 
     /** Whether {@code --overwrite-cut-over} names a cut-over that has handed over all the selected keys. */
@@ -119,6 +153,7 @@ public final class OverwriteCheck {
         if (latest == null || !latest.time().isAfter(options.overwritesCutOverUpTo)) {
             return;
         }
+        requireNoLossSince(latest);
         if (!latest.selection().isAll()) {
             requireInverseSelection(marks, latest);
         } else if (!wasClosed && !wasPromoted && isTarget(latest.source()) && hasKeys()) {
@@ -126,6 +161,31 @@ public final class OverwriteCheck {
                     + latest.time()
                     + ", so it may have newer data than the source. Nothing was changed. If no application"
                     + " uses the target, add --overwrite-cut-over " + latest.time());
+        }
+    }
+
+    /** The mark is on one shard, and says nothing of another that has restarted empty. */
+    private void requireNoLossSince(CutOverMark mark) throws RetryLaterException, InterruptedException {
+        long ageSeconds = Duration.between(
+                        mark.time(),
+                        Instant.ofEpochMilli(context.wallClockMillis().getAsLong()))
+                .toSeconds();
+        LossDetector detector = new LossDetector(
+                context, target, new SourceLossGuard(context, new TargetStore(target), SourceLossGuard.ALL_SHARDS));
+        for (Shard shard : source.shardsWithSlots()) {
+            try (ServerConnection primary =
+                    source.probe(ShardNodes.primary(shard).address())) {
+                // Both times are in whole seconds.
+                String missing = primary.facts().number("uptime_in_seconds") <= ageSeconds + 1
+                        ? detector.findMostKeysMissing(primary, SlotRange.toSet(shard.slots()))
+                        : null;
+                if (missing != null) {
+                    throw new SyncException(
+                            "The source " + primary + " has restarted since the cut-over, and " + missing
+                                    + ". The target may hold their last copy. Nothing was changed. To delete them, add"
+                                    + " --overwrite-cut-over " + mark.time());
+                }
+            }
         }
     }
 

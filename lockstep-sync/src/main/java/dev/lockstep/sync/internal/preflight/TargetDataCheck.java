@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.preflight;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copier.ForeignWrites;
 import dev.lockstep.sync.internal.copier.LossDetector;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -38,12 +39,15 @@ final class TargetDataCheck {
                         .requireConsent(isOtherSource, WriteBlock.isBlocked(context.target()));
                 return List.of();
             }
+            String refusal = new ForeignWrites(primaries, context).findRefusal(guard);
+            if (refusal != null) {
+                return List.of(new Finding(Weight.FAILS, refusal, ""));
+            }
             for (Shard shard : source.shardsWithSlots()) {
                 try (ServerConnection primary =
                         source.probe(ShardNodes.primary(shard).address())) {
-                    LossDetector detector = new LossDetector(context, primaries, guard);
-                    String loss = detector.canContinue(primary) ? null : detector.findForeignWrites();
-                    loss = loss != null ? loss : detector.findLoss(primary, SlotRange.toSet(shard.slots()));
+                    String loss = new LossDetector(context, primaries, guard)
+                            .findLoss(primary, SlotRange.toSet(shard.slots()));
                     if (loss != null) {
                         return List.of(new Finding(Weight.FAILS, loss, ""));
                     }

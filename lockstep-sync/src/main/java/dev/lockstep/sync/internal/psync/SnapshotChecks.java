@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.apply.ModuleTypeProbe;
 import dev.lockstep.sync.internal.apply.SnapshotInspector;
+import dev.lockstep.sync.internal.copier.ForeignWrites;
 import dev.lockstep.sync.internal.copier.LossDetector;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
@@ -97,10 +98,11 @@ final class SnapshotChecks {
     private void checkLoss(@Nullable ShardRecord stored) throws RetryLaterException, InterruptedException {
         SourceLossGuard guard = session.lossGuard();
         boolean isFirstCopy = stored == null && !guard.wasLive() && !guard.hasRecordedLoss();
-        LossDetector detector = new LossDetector(context, session.primaries(), guard);
+
+        new ForeignWrites(session.primaries(), context).check(guard);
         boolean isSameHistory = stored != null
                 && stored.replicationId().equals(generation.origin().replicationId());
-        if (isFirstCopy || (isSameHistory && !guard.isLossAccepted() && detector.findForeignWrites() == null)) {
+        if (isFirstCopy || (isSameHistory && !guard.isLossAccepted())) {
             return;
         }
         // The primary is checked, which proves nothing about a snapshot with another replication ID.
@@ -109,7 +111,8 @@ final class SnapshotChecks {
             throw new RetryLaterException(Message.of("sync.psync.snapshot-id"));
         }
         try {
-            detector.check(session.reader().connection(), session.slots().get());
+            new LossDetector(context, session.primaries(), guard)
+                    .check(session.reader().connection(), session.slots().get());
         } catch (SourceLostDataException e) {
             // the source may have its data back at the next start
             session.source().abandon(generation, "the source has lost writes");

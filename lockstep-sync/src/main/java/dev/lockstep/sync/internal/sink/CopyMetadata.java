@@ -26,7 +26,10 @@ public final class CopyMetadata {
         /** The write calls of each server of the target when the copy stopped, until it starts again. */
         STOP_CALLS(false),
 
-        /** Present once another client is known to have written to the target, until the user accepts a full copy. */
+        /** The number of the target's keys at the same time. */
+        STOP_KEYS(false),
+
+        /** Present once another client is known to have written to the target, until the user accepts the loss of those writes. */
         FOREIGN_WRITES(false),
 
         /** The addresses that the user had given for the source when a shard was last live. */

@@ -136,7 +136,7 @@ public final class CopyOptions implements Cloneable {
     }
 
     /** The member that this process runs as, even while it holds the whole copy's lease to assign the slots. */
-    Member eventualMember() {
+    public Member eventualMember() {
         return Objects.requireNonNullElse(assigningMember, member);
     }
 }

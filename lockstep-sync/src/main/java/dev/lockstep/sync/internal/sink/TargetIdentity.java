@@ -42,6 +42,7 @@ public record TargetIdentity(Set<String> ids) {
     static final RespCommand CLUSTER_NODES = RespCommand.of("CLUSTER", "NODES");
 
     private static final String DATA = "data ";
+    private static final String RUN = "run ";
 
     /** Reads the IDs of the server and its cluster. */
     static TargetIdentity ofServers(ServerConnection node, boolean isSharded)
@@ -52,7 +53,7 @@ public record TargetIdentity(Set<String> ids) {
         List<Reply> replies = node.callInDatabase(
                 0, List.of(RespCommand.of("INFO", "server"), RespCommand.of("INFO", "replication")), error -> false);
         Set<String> ids = new HashSet<>();
-        add(ids, "run ", replies.get(0).info().field("run_id"));
+        add(ids, RUN, replies.get(0).info().field("run_id"));
         InfoText replication = replies.get(1).info();
         // A target that was made a replica reports the IDs of its new primary.
         if ("master".equals(replication.field("role"))) {
@@ -106,6 +107,10 @@ public record TargetIdentity(Set<String> ids) {
                 .filter(id -> id.matches(DATA + "\\d{1,9}"))
                 .mapToLong(id -> Long.parseLong(id.substring(DATA.length())))
                 .min();
+    }
+
+    boolean hasOnlyOtherRunId(String runId) {
+        return !ids.contains(RUN + runId) && ids.stream().anyMatch(id -> id.startsWith(RUN));
     }
 
     /** Servers that hide all their IDs cannot be told apart. */

@@ -61,6 +61,10 @@ public final class TargetPin {
     }
 
     private static @Nullable TargetIdentity read(Path file) {
+        if (Files.isRegularFile(file.getParent())) {
+            throw new OperatorNeededException("Cannot use the spool directory " + file.getParent()
+                    + ": it is a file. Choose a directory with --spool");
+        }
         try {
             List<String> lines = Files.readAllLines(file);
             if (lines.size() < 2 || !lines.get(0).equals(HEADER)) {
@@ -132,6 +136,11 @@ public final class TargetPin {
     /** Whether an earlier run has recorded a target. */
     public synchronized boolean exists() {
         return pinned != null;
+    }
+
+    /** Whether this run has not begun to write, and the last one wrote to another server process. Always false for a cluster. */
+    public synchronized boolean isNewProcess(String runId) {
+        return !active && pinned != null && pinned.hasOnlyOtherRunId(runId);
     }
 
     synchronized OptionalLong dataId() {
