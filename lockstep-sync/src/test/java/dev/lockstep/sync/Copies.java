@@ -92,4 +92,9 @@ final class Copies {
                         .orElseThrow())
                 .collect(Collectors.joining());
     }
+
+    /** Makes a stopped copy look as if it had been killed, so that the test's writes to the target pass for its own. */
+    static void forgetStop(LocalDeployment target) {
+        target.primary().command("HDEL", "lockstep:ck:{1bz}", "STOP_CALLS", "STOP_KEYS");
+    }
 }

@@ -76,7 +76,11 @@ class WhoseDataIT {
         try (LocalDeployment source = server();
                 LocalDeployment target = server()) {
             target.primary().command("SET", "key", "1");
-            copy(settings(source, target).existing(Existing.REPLACE));
+            SyncSettings replace = settings(source, target).existing(Existing.REPLACE);
+            assertThatThrownBy(() -> copy(replace)).hasMessageContaining("The source is empty");
+            assertThat(get(target, "key")).isEqualTo("1");
+
+            copy(replace.failOnEmpty(false));
             assertThat(get(target, "key")).isNull();
         }
     }

@@ -314,6 +314,9 @@ class SyncCommandIT {
                     .endsWith("and stay paused for another 10s. After that, the source accepts writes again, and they"
                             + " will not reach the target.\n");
             assertThat(done.out() + differing.out()).doesNotContain("s3cret");
+            assertThat(other.primary().command("DEL", "lockstep:ck:{1bz}:ended"))
+                    .as("the mark")
+                    .isEqualTo(1L);
             assertThat(other.primary().command("DBSIZE"))
                     .isEqualTo(source.primary().command("DBSIZE"));
         }
