@@ -100,6 +100,7 @@ public final class KeyByKeyLatency {
                 .command("ZADD", SampleLoad.HOT_KEY, Long.toString(System.currentTimeMillis()), TIMESTAMP_MEMBER);
         try (Sync sync = Sync.from(Servers.deployment(source).build())
                 .to(Servers.deployment(target).build())
+                .pinTarget(false)
                 .start()) {
             awaitCaughtUp(sync);
             double[] lagMillis = new double[callsPerRound(LAG_SAMPLES_PER_SECOND)];

@@ -111,7 +111,8 @@ class StaleMonitorsIT {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target =
                         LocalRedis.cluster().shards(2).replicas(0).start()) {
-            String line = "sync --log --way key-by-key --from " + source.uri() + SLOW + " --to " + target.uri() + SLOW;
+            String line = "sync --log --way key-by-key --spool " + temp.resolve("spool") + " --from " + source.uri()
+                    + SLOW + " --to " + target.uri() + SLOW;
             try (Child sync = start(line);
                     Child backup = backUp(target.uri())) {
                 eventually().until(() -> sync.err().contains(": live") && verify().code() == 0);
