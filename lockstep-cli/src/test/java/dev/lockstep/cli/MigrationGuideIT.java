@@ -52,7 +52,8 @@ class MigrationGuideIT {
                 EndpointKind.REDIS_CLOUD,
                 "detected with keyspace events",
                 "CLIENT PAUSE",
-                "CLIENT TRACKING"),
+                "CLIENT TRACKING",
+                "CONFIG SET"),
         /** With the replication permission. No model passes PSYNC on, so an ACL does the refusing. */
         ALIBABA("Alibaba Cloud", EndpointKind.PLAIN, AS_REPLICA, "CLIENT PAUSE"),
         ALIBABA_PROXY(
