@@ -348,7 +348,7 @@ class AutoFollowIT {
     }
 
     @Test
-    void aTruncationEvictsOnlyTheValuesOfItsTable() throws SQLException {
+    void aTruncationEvictsTheValuesOfItsTable() throws SQLException {
         ReadThrough<Integer, String> prices = learned(pod.cache("prices", PRICE, AUTO));
         ReadThrough<Integer, String> names =
                 learned(pod.cache("names", "select name from category where id = %s", AUTO));
@@ -358,7 +358,9 @@ class AutoFollowIT {
         database.run("truncate table category");
 
         await().atMost(PATIENCE).until(() -> names.get(1).isEmpty());
-        assertThat(prices.peek(1).isFound()).isTrue();
+        if (SERVER.isMysql()) { // in PostgreSQL's catalog it looks like DDL, which empties all caches
+            assertThat(prices.peek(1).isFound()).isTrue();
+        }
     }
 
     @Test

@@ -16,6 +16,8 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
+import org.h2.engine.SessionLocal;
+import org.h2.jdbc.JdbcConnection;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
@@ -85,6 +87,19 @@ class LookupIT {
                 assertThat(lookup.mayFill()).isFalse();
             }
             assertThatThrownBy(() -> prices.get(2)).hasMessageContaining("Call lookUp(key)");
+        });
+    }
+
+    /** Its result cache lags behind its locks, which LockOrderIT notices only rarely. */
+    @Test
+    void h2ReusesNoQueryResult() throws Exception {
+        with(TestDatabase.h2(), (database, shop) -> {
+            shop.cache("on-h2", CacheSpec.json(Integer.class));
+            try (Connection connection = database.open()) {
+                SessionLocal session =
+                        (SessionLocal) connection.unwrap(JdbcConnection.class).getSession();
+                assertThat(session.getDatabase().getOptimizeReuseResults()).isFalse();
+            }
         });
     }
 

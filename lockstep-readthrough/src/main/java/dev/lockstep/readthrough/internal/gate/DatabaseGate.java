@@ -130,6 +130,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             primaryVerifier = new PrimaryVerifier(primaryTracker);
             dedicatedConnection.use(connection -> {
                 locks.verifyTable(connection);
+                locks.disableResultCache(connection);
                 return true;
             });
             update(this::nextState);

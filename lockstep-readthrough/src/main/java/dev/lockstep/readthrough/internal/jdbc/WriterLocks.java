@@ -34,6 +34,8 @@ public final class WriterLocks {
     /** Sets our advisory locks apart from the application's own, in PostgreSQL: the letters LOCK. */
     private static final int ADVISORY_LOCK_CLASS = 0x4C4F434B;
 
+    private static final int H2_ADMIN_RIGHTS_REQUIRED = 90040;
+
     /**
      * The result of acquiring locks.
      *
@@ -195,6 +197,22 @@ public final class WriterLocks {
 
     private static @Nullable ResultSet nextResultSet(Statement statement) throws SQLException {
         return statement.getMoreResults() ? statement.getResultSet() : null;
+    }
+
+    /**
+     * H2 releases a transaction's locks just before it invalidates its cached query results, so a reader that finds a lock free could get
+     * an older result. This turns that cache off for the whole database, if the user has the right to.
+     */
+    public void disableResultCache(Connection connection) throws SQLException {
+        if (dialect == Dialect.H2) {
+            try (Statement statement = connection.createStatement()) {
+                statement.execute("set optimize_reuse_results 0");
+            } catch (SQLException e) {
+                if (e.getErrorCode() != H2_ADMIN_RIGHTS_REQUIRED) {
+                    throw e;
+                }
+            }
+        }
     }
 
     /** Checks that no row is missing: readers would take it for a held lock, and cache nothing. */

@@ -86,6 +86,9 @@ class LockOrderIT {
         for (int row = 0; row < KEYS * WRITERS; row++) {
             database.run("insert into lockstep_test_item values (" + row / WRITERS + ", " + row % WRITERS + ", 0)");
         }
+        try (Connection connection = database.open()) {
+            locks.disableResultCache(connection);
+        }
         ExecutorService threads = Executors.newFixedThreadPool(WRITERS + READERS);
         try {
             List<Future<?>> all = new ArrayList<>();
