@@ -5,6 +5,7 @@ import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotTable;
@@ -150,10 +151,18 @@ final class FactCollector {
                 .toList();
         return CompletableFuture.allOf(
                         Stream.concat(Stream.of(primary), replicas.stream()).toArray(CompletableFuture[]::new))
-                .thenApply(done -> new ShardServers(
-                        shard,
-                        primary.join(),
-                        replicas.stream().map(CompletableFuture::join).toList()));
+                .thenApply(done -> {
+                    Server primaryServer = primary.join();
+                    List<Server> replicaServers =
+                            replicas.stream().map(CompletableFuture::join).toList();
+                    Shard inspected = new Shard(
+                            shard.name(),
+                            shard.slots(),
+                            shard.epoch(),
+                            primaryServer == null ? null : primaryServer.node(),
+                            replicaServers.stream().map(Server::node).toList());
+                    return new ShardServers(inspected, primaryServer, replicaServers);
+                });
     }
 
     private CompletableFuture<Server> inspectDataNode(Shard shard, Node node, Set<Query> queries, boolean thorough) {
@@ -163,13 +172,26 @@ final class FactCollector {
         boolean hidden = HiddenReplica.of(watcher.deployment(), shard, node).isPresent();
         Supplier<Server> unreachable = () -> inspector.unreachable(where, node, NOT_REACHED);
         if (thorough && !hidden) {
-            return inspector.inspectDataNode(where, node, queries);
+            return node.cause() == ProblemCause.SLOW_REPLY && node.info() != null
+                    ? inspectSlowNode(where, node, queries)
+                    : inspector.inspectDataNode(where, node, queries);
         }
         // orFallback stops waiting as soon as the watcher finds the server unreachable.
         return node.reachable()
                 ? UnreachableFallback.orFallback(
                         watcher, node.address(), inspector.inspectDataNode(where, node, queries), unreachable)
                 : CompletableFuture.completedFuture(unreachable.get());
+    }
+
+    /** A server whose round trip exceeds the socket timeout misses every poll, but is up if it answers the queries. */
+    private CompletableFuture<Server> inspectSlowNode(Location where, Node node, Set<Query> queries) {
+        Node reachable =
+                new Node(node.address(), node.runId(), node.info(), true, null, node.version(), node.promotable());
+        return inspector
+                .inspectDataNode(where, reachable, queries)
+                .thenApply(server -> server.info().values().isEmpty()
+                        ? Server.withoutReplies(node, server.cli(), server.queryStatus())
+                        : server);
     }
 
     private CompletableFuture<Sentinel> inspectSentinel(SentinelView view, Set<Query> queries, boolean thorough) {

@@ -164,13 +164,12 @@ public final class Observation implements AutoCloseable {
         return snapshot(second, Rule.persistentFindings(Rule.stateRules(), second, first));
     }
 
-    /** A distant server may miss a poll during its queries, which abandons them. It is then queried again, with a longer timeout. */
+    /** A distant server may miss a poll before or during its queries, which abandons them. It is then queried again, with a longer timeout. */
     private ObservedFacts collectStatePatiently() {
-        awaitLateReplies();
         ObservedFacts facts = collectFacts(Rule.stateRules());
         boolean wasAbandoned = facts.shards().stream()
                 .flatMap(ShardServers::all)
-                .anyMatch(server -> server.node().reachable()
+                .anyMatch(server -> (server.node().reachable() || server.node().cause() == ProblemCause.SLOW_REPLY)
                         && server.queryStatus().errors().containsValue(FactCollector.NOT_REACHED));
         return wasAbandoned ? awaitConfirmedOutage().orElseGet(() -> collectFactsThoroughly(Rule.stateRules())) : facts;
     }
@@ -262,17 +261,7 @@ public final class Observation implements AutoCloseable {
     /** Also tests logins, and queries servers that seem unreachable. */
     private ObservedFacts collectFactsThoroughly(List<Rule> rules) {
         awaitDiscovery();
-        awaitLateReplies();
         return collector.collect(Rule.requiredQueries(rules), /* thorough= */ true, System.nanoTime());
-    }
-
-    /** A server whose round trip exceeds the socket timeout counts as unreachable until each poll's reply arrives. */
-    private void awaitLateReplies() {
-        long deadlineNanos = System.nanoTime() + deployment.socketTimeout().toNanos();
-        while (nodes().anyMatch(node -> node.cause() == ProblemCause.SLOW_REPLY)
-                && System.nanoTime() - deadlineNanos < 0) {
-            pause(POLL_MILLIS);
-        }
     }
 
     private void awaitDiscovery() {
