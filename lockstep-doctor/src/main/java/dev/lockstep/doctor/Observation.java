@@ -164,7 +164,7 @@ public final class Observation implements AutoCloseable {
         return snapshot(second, Rule.persistentFindings(Rule.stateRules(), second, first));
     }
 
-    /** A distant server may miss a poll before or during its queries, which abandons them. It is then queried again, with a longer timeout. */
+    /** A distant server may miss a poll before or during its queries. It is then queried again, with a longer timeout. */
     private ObservedFacts collectStatePatiently() {
         ObservedFacts facts = collectFacts(Rule.stateRules());
         boolean wasAbandoned = facts.shards().stream()

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -94,7 +95,7 @@ final class Copies {
     }
 
     /** Makes a stopped copy look as if it had been killed, so that the test's writes to the target pass for its own. */
-    static void forgetStop(LocalDeployment target) {
-        target.primary().command("HDEL", "lockstep:ck:{1bz}", "STOP_CALLS", "STOP_KEYS");
+    static void simulateKill(LocalDeployment target) {
+        target.primary().command("HDEL", MetadataKeys.UNNAMED.checkpointKey(0), "STOP_CALLS", "STOP_KEYS");
     }
 }

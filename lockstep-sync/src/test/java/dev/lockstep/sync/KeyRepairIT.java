@@ -147,7 +147,7 @@ class KeyRepairIT {
             writer.send("RPUSH", "in doubt", "a", "b");
             writer.flush();
             start(source, target).close();
-            Copies.forgetStop(target);
+            Copies.simulateKill(target);
             there.send("SET", "in doubt", "something else");
             there.send(
                     "SADD",

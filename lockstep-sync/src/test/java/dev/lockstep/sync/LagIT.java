@@ -336,7 +336,7 @@ class LagIT {
             run(source, "SET counter 41 PX " + LONG_TTL, "SADD tags a", "PEXPIRE tags " + LONG_TTL);
             Copies.inStep(settings, BOUND).close();
             // As if both had expired, and a process had died right after its late writes recreated them.
-            Copies.forgetStop(target);
+            Copies.simulateKill(target);
             run(target, "DEL counter tags", "INCR counter", "SADD tags b");
             target.primary()
                     .command(

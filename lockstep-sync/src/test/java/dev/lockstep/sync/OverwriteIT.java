@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.cluster.SlotHash;
 import java.nio.file.Path;
@@ -192,7 +193,8 @@ class OverwriteIT {
                 await().atMost(BOUND).until(() -> {
                     target.primary()
                             .command("SET", "session:" + target.primary().command("DBSIZE"), "1");
-                    return target.primary().command("HGET", "lockstep:ck:{1bz}", "FOREIGN_WRITES") != null;
+                    return target.primary().command("HGET", MetadataKeys.UNNAMED.checkpointKey(0), "FOREIGN_WRITES")
+                            != null;
                 });
             }
             long sessions = Copies.count(target, "session:");
