@@ -11,6 +11,8 @@ import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.KeyDiffersException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.server.ExpiryQuery;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
@@ -25,6 +27,7 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
@@ -170,7 +173,7 @@ public final class CrossSlotApplier {
                             ascii("RESTORE"),
                             to.bytes(),
                             ascii(Long.toString(Math.max(0, expireAtMillis))),
-                            value,
+                            forOtherNode(DatabaseKey.of(database, from.bytes()), value),
                             ascii("REPLACE"),
                             ascii("ABSTTL"))));
         }
@@ -231,7 +234,8 @@ public final class CrossSlotApplier {
                     .bytes();
             tempKeysByIndex.put(keyIndex, tempKey);
             if (value != null) {
-                commands.add(command(database, ascii("RESTORE"), tempKey, ascii("0"), value, ascii("REPLACE")));
+                byte[] payload = forOtherNode(DatabaseKey.of(database, args.bytes(keyIndex)), value);
+                commands.add(command(database, ascii("RESTORE"), tempKey, ascii("0"), payload, ascii("REPLACE")));
                 removals.add(command(database, ascii("DEL"), tempKey));
             }
         }
@@ -254,6 +258,15 @@ public final class CrossSlotApplier {
 
     private ServerConnection connectionFor(int slot) {
         return primaries.nodeOf(slot).connection();
+    }
+
+    /** The nodes of a target may run different releases, so one may misread another's payload. */
+    private byte[] forOtherNode(DatabaseKey key, byte[] payload) {
+        try {
+            return DumpPayload.forTarget(payload, primaries.format(), Set.of(), warning -> {});
+        } catch (OperatorNeededException e) {
+            throw SnapshotInspector.errorForKey(key.database(), key.bytes(), e);
+        }
     }
 
     private static RespCommand dump(byte[] key) {

@@ -103,6 +103,9 @@ public final class SnapshotCopier {
 
     private @Nullable SnapshotWriter lastWriter;
 
+    /** The current value, converted for the target; null until that is needed. */
+    private @Nullable ConvertedValue conversion;
+
     private long keysRead;
     private LongUnaryOperator keyExpiryMapper = ExpiryGrace::withGrace;
     /** Postpones the expiry times of hash fields until a load has finished; null to write the original times. */
@@ -269,6 +272,13 @@ public final class SnapshotCopier {
 
     private boolean isSelected() {
         RdbString key = splitter.key();
+        String problem = splitter.keyLimitProblem();
+        if (problem != null) {
+            if (selection.maySelectSourceKeyWithPrefix(splitter.db(), key.copy())) {
+                throw new OperatorNeededException(problem + ", or leave the key out with --exclude 'PREFIX*'");
+            }
+            return false;
+        }
         return selection.isAll()
                 || selection.selectsSourceKey(DatabaseKey.of(splitter.db(), SnapshotInspector.copyBytes(key)));
     }
@@ -278,6 +288,7 @@ public final class SnapshotCopier {
      * choice, but reports to its sink.
      */
     private void sendKey() throws IOException, InterruptedException, RetryLaterException {
+        conversion = null;
         RestoreEncoding encoding =
                 encodingsByType.computeIfAbsent(splitter.value().type(), encodingOf);
         RdbString key = selection.mapping().renamesKeys()
@@ -295,7 +306,7 @@ public final class SnapshotCopier {
         RawValue value = splitter.value();
         if (moduleProbe != null && moduleProbe.unprobedType(value) != null) {
             SnapshotInspector.probeModuleType(
-                    splitter, SnapshotInspector.convert(splitter, targetFormat, allowedLosses), moduleProbe);
+                    splitter, conversion(), moduleProbe);
         }
         // Not null if the value's type has field expiry times and these must be postponed, which requires re-encoding
         // the value.
@@ -307,12 +318,12 @@ public final class SnapshotCopier {
                 || admission.admitValue(
                         writer.primary(),
                         key.length(),
-                        SnapshotInspector.convert(splitter, targetFormat, allowedLosses),
+                        conversion(),
                         () -> writer.flushAndAwait(value.startPosition()));
         // A dry run checks the RESTORE, to which the pieces fall back.
         boolean isSlow = sink == null
                 && value.mayBeSlowToRestore()
-                && SnapshotInspector.convert(splitter, targetFormat, allowedLosses)
+                && conversion()
                         .isSplittable();
         // Fast path: the target accepts the snapshot's bytes unchanged, in one command.
         if (provisional == null
@@ -331,7 +342,7 @@ public final class SnapshotCopier {
                         slot,
                         database,
                         name,
-                        SnapshotInspector.convert(splitter, targetFormat, allowedLosses),
+                        conversion(),
                         expireAtMillis,
                         /* needsPieces= */ false);
                 sink.onWholeKeyWrite(slot, database, name, isPlainString, value.payloadLength());
@@ -339,7 +350,7 @@ public final class SnapshotCopier {
             return;
         }
         // Otherwise convert the value, and build it piecewise if it is too large for one RESTORE.
-        ConvertedValue converted = SnapshotInspector.convert(splitter, targetFormat, allowedLosses);
+        ConvertedValue converted = conversion();
         converted.warnings().forEach(lossWarnings);
         if (provisional != null) {
             ConvertedValue postponed = SnapshotInspector.withFieldGrace(splitter, converted, provisional);
@@ -369,6 +380,13 @@ public final class SnapshotCopier {
             }
         }
         writer.writeConvertedKey(database, value.startPosition(), key, converted, expireAtMillis);
+    }
+
+    private ConvertedValue conversion() throws IOException, InterruptedException, RetryLaterException {
+        if (conversion == null) {
+            conversion = SnapshotInspector.convert(splitter, targetFormat, allowedLosses);
+        }
+        return conversion;
     }
 
     private SnapshotWriter writer(TargetNode primary) {

@@ -188,6 +188,11 @@ public record KeySelection(
                         : selectsSourceName(key.bytes()));
     }
 
+    /** False if no key of the source is selected whose name begins with these bytes. */
+    public boolean maySelectSourceKeyWithPrefix(int database, byte[] prefix) {
+        return hasSourceDatabase(database) && filter.mayMatchWithPrefix(Staging.finalNameOf(prefix));
+    }
+
     /**
      * Whether this is a user key that matches the patterns, or a temporary key that an earlier copy wrote to the source and that this load
      * needs.

@@ -48,6 +48,12 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
                 && exclude.stream().noneMatch(glob -> glob.matches(key));
     }
 
+    /** False if the patterns select no key that begins with these bytes. */
+    public boolean mayMatchWithPrefix(byte[] prefix) {
+        return (include.isEmpty() || include.stream().anyMatch(new Glob(prefix)::mayOverlap))
+                && exclude.stream().noneMatch(glob -> glob.matchesAllWithPrefix(prefix));
+    }
+
     /** Whether the patterns select a key, and it is not one of a copy's metadata keys. */
     public boolean selectsUserKey(byte[] key) {
         return !MetadataKeys.isMetadataKey(ByteBuffer.wrap(key)) && matchesFinalName(key);

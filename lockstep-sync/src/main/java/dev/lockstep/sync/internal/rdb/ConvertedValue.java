@@ -38,6 +38,9 @@ public final class ConvertedValue {
 
     private LongUnaryOperator fieldExpiryMapper = LongUnaryOperator.identity();
 
+    /** The lowest RDB version under which the target reads the payload's listpacks. */
+    private int minVersion;
+
     private long slowRestoreBytes = -1;
     private long builtBytes;
 
@@ -55,10 +58,11 @@ public final class ConvertedValue {
      * Chooses an encoding that the target reads, and prepares the conversion.
      *
      * @param allowedLosses the parts that the user allows to be dropped for an older target, such as the TTLs of hash fields
+     * @param checksBacklens false if the value is known to need no other {@link BacklenForm}, which saves a pass over it
      * @throws OperatorNeededException if the target cannot hold the value, or only with a loss that is not allowed
      * @throws RdbDamageException if the value's bytes are corrupt
      */
-    static ConvertedValue of(StoredValue value, RdbFormat target, Set<Loss> allowedLosses)
+    static ConvertedValue of(StoredValue value, RdbFormat target, Set<Loss> allowedLosses, boolean checksBacklens)
             throws IOException, InterruptedException, RetryLaterException {
         RestoreEncoding encoding = RestoreEncoding.of(value.type(), target);
         requireAccepted(encoding);
@@ -67,7 +71,15 @@ public final class ConvertedValue {
                     + KeyAttributes.METADATA_SINCE.firstRelease() + " or later, but the target runs "
                     + target.describe() + ". Leave the key out with --exclude, or choose another target.");
         }
-        PayloadBody body = PayloadBody.of(value, encoding.targetType());
+        BacklenEdits backlens = checksBacklens && PayloadBody.keepsListpacks(value.type(), encoding.targetType())
+                ? BacklenEdits.of(value, target.backlenForm())
+                : new BacklenEdits(target.backlenForm());
+        if (backlens.isUnsatisfiable()) {
+            throw new OperatorNeededException("the value has an element of a length that Redis 8.8 and 8.10 and Valkey 9.1"
+                    + " store differently than other releases, and only some primaries of the target run one of these."
+                    + " Finish the target's upgrade, or leave the key out with --exclude.");
+        }
+        PayloadBody body = PayloadBody.of(value, encoding.targetType(), backlens.edits());
         List<Loss> refused = body.losses().stream()
                 .filter(loss -> !allowedLosses.contains(loss))
                 .toList();
@@ -81,7 +93,9 @@ public final class ConvertedValue {
                             .collect(Collectors.joining(" "))
                     + ", or leave the key out with --exclude.");
         }
-        return new ConvertedValue(value, target, encoding.targetType(), body);
+        ConvertedValue converted = new ConvertedValue(value, target, encoding.targetType(), body);
+        converted.minVersion = backlens.minVersion();
+        return converted;
     }
 
     /**
@@ -209,7 +223,7 @@ public final class ConvertedValue {
         attributes.writeTo(out);
         out.writeByte(targetType.code);
         body.writeTo(out);
-        out.finish(attributes.version(targetType.since().version()));
+        out.finish(attributes.version(Math.max(minVersion, targetType.since().version())));
     }
 
     /** The whole payload. */

@@ -12,7 +12,7 @@ import java.util.function.Consumer;
 public final class DumpPayload {
     /* A server refuses a payload with a later version than its own. Before 8.4 it also refuses one without a checksum. Only the
      * type decides how the value is read. So most payloads need just another version and a new checksum. A type that the target
-     * lacks is rewritten in a form that it reads. */
+     * lacks is rewritten in a form that it reads, and so is a listpack that it would misread. */
 
     private static final int FUNCTION = RdbType.FUNCTION.code;
     /** From here on, a payload's first byte announces an attribute of the key, such as a module's metadata. */
@@ -41,7 +41,7 @@ public final class DumpPayload {
                     + " bytes (stored " + Long.toHexString(storedChecksum) + ", computed "
                     + Long.toHexString(computedChecksum) + "). The payload was corrupted in transit");
         }
-        if (storedChecksum != 0 && target.supports(sourceFormat)) {
+        if (storedChecksum != 0 && target.supports(sourceFormat) && !needsOtherBacklens(payload, target)) {
             return payload;
         }
         if (payload.length <= RestorePayload.FOOTER_BYTES) {
@@ -57,11 +57,19 @@ public final class DumpPayload {
         ConvertedValue conversion = convert(payload, target, allowedLosses);
         if (conversion.length() > Math.max(MAX_CONVERTED_BYTES, payload.length)) {
             throw new OperatorNeededException("the value is " + conversion.length()
-                    + " bytes in the target's RDB format, but sync can convert at most " + MAX_CONVERTED_BYTES
+                    + " bytes in the target's RDB format, but Lockstep can convert at most " + MAX_CONVERTED_BYTES
                     + " bytes in memory. Leave the key out with --exclude.");
         }
         conversion.warnings().forEach(warnings);
         return readInMemory(payload, conversion::bytes);
+    }
+
+    private static boolean needsOtherBacklens(byte[] payload, RdbFormat target) {
+        try {
+            return readInMemory(payload, () -> !BacklenEdits.of(parseValue(ByteBuffer.wrap(payload)), target.backlenForm()).isEmpty());
+        } catch (OperatorNeededException e) {
+            return false; // the target may know a type that Lockstep cannot take apart
+        }
     }
 
     /**
@@ -71,13 +79,13 @@ public final class DumpPayload {
      */
     public static ConvertedValue convert(byte[] payload, RdbFormat target, Set<Loss> allowedLosses) {
         return readInMemory(
-                payload, () -> ConvertedValue.of(parseValue(ByteBuffer.wrap(payload)), target, allowedLosses));
+                payload, () -> ConvertedValue.of(parseValue(ByteBuffer.wrap(payload)), target, allowedLosses, true));
     }
 
     /** The value of a payload that the target reads as it is. The payload is not copied. */
     public static ConvertedValue view(ByteBuffer payload, RdbFormat target)
             throws IOException, InterruptedException, RetryLaterException {
-        return ConvertedValue.of(parseValue(payload.slice()), target, Set.of());
+        return ConvertedValue.of(parseValue(payload.slice()), target, Set.of(), false);
     }
 
     /** Whether a payload is long enough that {@link ConvertedValue#slowRestoreBytes} may be positive. */

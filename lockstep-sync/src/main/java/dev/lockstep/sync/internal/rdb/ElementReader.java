@@ -20,7 +20,8 @@ final class ElementReader {
     /** The time of an element that does not expire. */
     static final long NO_EXPIRY = 0;
 
-    private static final int PLAIN_NODE = 1;
+    /** The kind of a list's node that is one element, and no listpack. */
+    static final int PLAIN_NODE = 1;
     private static final int NAMES_IN_LISTPACK = 0;
 
     /** Receives the elements. */
@@ -102,7 +103,7 @@ final class ElementReader {
     }
 
     private OperatorNeededException noElements() {
-        return new OperatorNeededException("the value cannot be restored as is, and sync cannot split " + value.type()
+        return new OperatorNeededException("the value cannot be restored as is, and Lockstep cannot split " + value.type()
                 + " into elements. Leave the key out with --exclude.");
     }
 

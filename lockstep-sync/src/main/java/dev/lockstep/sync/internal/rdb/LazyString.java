@@ -60,6 +60,11 @@ sealed interface LazyString {
 
     /** As the server wrote it: with its length, as a number, or compressed. */
     record Encoded(SnapshotBytes source, long from, long to) implements LazyString {
+        /** Its content, without a limit on the length. It must not be stored as a number. */
+        DecodedString decoded() throws IOException, InterruptedException {
+            return DecodedString.of(source.slice(from, to), to - from);
+        }
+
         @Override
         public void writeTo(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException {
             out.copy(source, from, to);
@@ -76,7 +81,7 @@ sealed interface LazyString {
                 }
             }
             throw new OperatorNeededException("part of the value is larger than " + (MAX_BYTES >> 20)
-                    + " MB, the most that sync can decompress at once. Leave the key out with --exclude, or copy to a"
+                    + " MB, the most that Lockstep can decompress at once. Leave the key out with --exclude, or copy to a"
                     + " server that accepts the value without conversion.");
         }
     }

@@ -92,8 +92,8 @@ abstract class PackedCursor {
     }
 
     /**
-     * The layout is: total size (4 bytes), entry count (2 bytes), the entries, and the byte 255. Each entry ends with its own length, for
-     * backward traversal.
+     * The layout is: total size (4 bytes), entry count (2 bytes), the entries, and the byte 255. Each entry ends with its backlen: its own
+     * length, for backward traversal.
      */
     private static final class Listpack extends PackedCursor {
         Listpack(byte[] data) {
@@ -106,8 +106,7 @@ abstract class PackedCursor {
             int before = remaining();
             byte[] entry = entry(readUnsignedByte());
             int length = before - remaining();
-            // Skip the entry's trailing length field, which takes 1 to 5 bytes.
-            skip(length < 128 ? 1 : length < 16_383 ? 2 : length < 2_097_151 ? 3 : length < 268_435_455 ? 4 : 5);
+            skip(BacklenForm.storedBytes(length, readUnsignedByte()) - 1);
             return entry;
         }
 

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.rdb;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import java.io.IOException;
+import java.util.List;
 import java.util.Set;
 import java.util.function.LongUnaryOperator;
 
@@ -17,28 +18,31 @@ interface PayloadBody {
 
     void writeTo(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException;
 
-    static PayloadBody of(StoredValue value, RdbType targetType)
+    /** Whether a value keeps its listpacks in the target's encoding. The other conversions write each element by itself. */
+    static boolean keepsListpacks(RdbType type, RdbType targetType) {
+        return targetType == type || targetType.isStream();
+    }
+
+    /** @param listpackEdits empty unless it {@link #keepsListpacks} */
+    static PayloadBody of(StoredValue value, RdbType targetType, List<Edit> listpackEdits)
             throws IOException, InterruptedException, RetryLaterException {
         if (targetType == value.type()) {
-            return new Unchanged(value);
+            PayloadOutput counted = PayloadOutput.counting();
+            Edit.apply(listpackEdits, value.bytes(), value.length(), counted);
+            return new SameEncoding(value, listpackEdits, counted.length());
         } else if (targetType.isStream()) {
-            return StreamBody.whole(value, targetType);
+            return StreamBody.whole(value, targetType, listpackEdits);
         }
         return value.type() == RdbType.BITMAP
                 ? new BitmapBody(value)
                 : new CollectionBody(value, targetType, LongUnaryOperator.identity());
     }
 
-    /** The value as it is. */
-    record Unchanged(StoredValue value) implements PayloadBody {
-        @Override
-        public long length() {
-            return value.length();
-        }
-
+    /** The value in its own encoding. */
+    record SameEncoding(StoredValue value, List<Edit> edits, long length) implements PayloadBody {
         @Override
         public void writeTo(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException {
-            out.copy(value.bytes(), 0, value.length());
+            Edit.apply(edits, value.bytes(), value.length(), out);
         }
     }
 }

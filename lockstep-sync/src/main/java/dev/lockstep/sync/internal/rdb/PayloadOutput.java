@@ -43,10 +43,15 @@ final class PayloadOutput {
         }
     }
 
-    void writeLongLE(long number) throws InterruptedException, RetryLaterException {
-        for (int shift = 0; shift < 64; shift += 8) {
-            writeByte((int) (number >>> shift));
+    void writeIntLE(int number) throws InterruptedException, RetryLaterException {
+        for (int shift = 0; shift < 32; shift += 8) {
+            writeByte(number >>> shift);
         }
+    }
+
+    void writeLongLE(long number) throws InterruptedException, RetryLaterException {
+        writeIntLE((int) number);
+        writeIntLE((int) (number >>> 32));
     }
 
     /** Writes a number in the RDB length encoding. */

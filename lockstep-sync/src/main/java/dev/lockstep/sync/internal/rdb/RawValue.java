@@ -34,6 +34,8 @@ public final class RawValue {
     private boolean isBeingRead;
     /** Whether the whole value is still in the read buffer. */
     private boolean inWindow;
+    /** Whether a listpack of the value may be in a {@link BacklenForm} that the target misreads. */
+    private boolean hasLongListpack;
 
     /** @param positionDescription describes the cursor's position for messages */
     RawValue(SnapshotBytes snapshot, RdbWindow window, HashTemplates templates, Supplier<String> positionDescription) {
@@ -42,6 +44,7 @@ public final class RawValue {
         this.skipper = new ValueSkipper(window, snapshot, templates);
         this.templates = templates;
         this.positionDescription = positionDescription;
+        window.setLongListpackListener((from, to) -> hasLongListpack = true);
     }
 
     /** Advances the cursor past the value that begins there, and records its bounds. */
@@ -53,6 +56,7 @@ public final class RawValue {
         window.pin();
         startPosition = window.position();
         window.cost().reset();
+        hasLongListpack = false;
         skipper.skip(valueType);
         inWindow = window.pinnedIndex() >= 0 && window.index() - window.pinnedIndex() == length();
         isBeingRead = false;
@@ -90,9 +94,9 @@ public final class RawValue {
         return window.position() - startPosition;
     }
 
-    /** Whether the target takes its bytes as they are. If not, it needs a {@link #conversion}. */
+    /** Whether the target is known to take its bytes as they are. If not, it needs a {@link #conversion}. */
     public boolean isRestorableAsIs(RestoreEncoding encoding) {
-        return encoding.isAccepted() && encoding.targetType() == type && attributes.isEmpty();
+        return encoding.isAccepted() && encoding.targetType() == type && attributes.isEmpty() && !hasLongListpack;
     }
 
     /** Whether a {@link #conversion} may be refused. This test costs far less than the conversion. */
@@ -112,7 +116,7 @@ public final class RawValue {
             throws IOException, InterruptedException, RetryLaterException {
         try {
             return ConvertedValue.of(
-                    new StoredValue(type, bytes(), length(), attributes, templates), target, allowedLosses);
+                    new StoredValue(type, bytes(), length(), attributes, templates), target, allowedLosses, hasLongListpack);
         } catch (RdbDamageException e) {
             throw e.withLocation(describePosition());
         }

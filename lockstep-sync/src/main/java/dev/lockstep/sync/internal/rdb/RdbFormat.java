@@ -11,8 +11,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The RDB version in which a server writes snapshots and DUMP payloads. Redis counts up from 1, and Valkey's own versions begin at 80. A
  * server reads all older versions of the same product.
+ *
+ * @param backlenForm the form of the listpacks for a target. A source's may have either
  */
-public record RdbFormat(int version) {
+public record RdbFormat(int version, BacklenForm backlenForm) {
 
     private static final int FIRST_VALKEY_VERSION = 80;
     /** The latest version that both Redis and Valkey read. Valkey refuses later versions of Redis. */
@@ -24,6 +26,10 @@ public record RdbFormat(int version) {
     static final RdbFormat REDIS_8_12 = new RdbFormat(17);
     /** The length of a snapshot's header, such as {@code REDIS0011}. */
     static final int MAGIC_BYTES = 9;
+
+    public RdbFormat(int version) {
+        this(version, BacklenForm.WIDE);
+    }
 
     /**
      * Reads the first bytes of a snapshot.

@@ -44,6 +44,17 @@ public final class RdbSplitter {
 
     private static final int FIRST_OPCODE = 240;
 
+    /** A name is on the heap several times on its way to a target. */
+    private static final int HEAP_BYTES_PER_KEY_BYTE = 8;
+
+    private static final long MAX_KEY_BYTES =
+            Math.min(1 << 30, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_KEY_BYTE);
+    /** How much is kept of a longer name, for filters and messages. */
+    private static final int KEY_PREFIX_BYTES = 4 << 10;
+    private static final int SHOWN_PREFIX_BYTES = 40;
+    /** A longer name gets an array of its own, which is dropped afterwards. */
+    private static final int MAX_BUFFERED_KEY_BYTES = 64 << 10;
+
     private static final int MAX_AUX_TEXT_BYTES = 1024;
     private static final int FIRST_WITH_CHECKSUM = 5;
 
@@ -57,10 +68,13 @@ public final class RdbSplitter {
 
     private final RawValue value;
     private final boolean verifiesChecksum;
-    private final int maxKeyBytes;
     private final SnapshotMetadata facts = new SnapshotMetadata();
-    private final RdbString key = new RdbString();
     private final RdbString auxText = new RdbString();
+    private RdbString key = new RdbString();
+    /** Takes the next name, so that a failure can still name the previous key. */
+    private RdbString spareKey = new RdbString();
+
+    private long keyBytes;
     private boolean headerRead;
     private @Nullable Item item;
     private int db;
@@ -72,13 +86,12 @@ public final class RdbSplitter {
     }
 
     /**
-     * @param windowBytes the maximum size of the read buffer. A key may take up to half of it. A value that does not fit must be read from
-     *     the snapshot a second time.
+     * @param windowBytes the maximum size of the read buffer. A name or a value that does not fit must be read from the snapshot a
+     *     second time.
      * @param verifiesChecksum whether to verify the checksum at the end
      */
     public RdbSplitter(SnapshotBytes snapshot, int windowBytes, boolean verifiesChecksum) {
         this.window = new RdbWindow(snapshot, windowBytes, verifiesChecksum);
-        this.maxKeyBytes = windowBytes / 2;
         this.verifiesChecksum = verifiesChecksum;
         this.snapshot = snapshot;
         this.templates = new HashTemplates(snapshot);
@@ -212,13 +225,18 @@ public final class RdbSplitter {
     }
 
     private void readKey() throws IOException, InterruptedException {
-        long position = window.position();
+        long from = window.position();
         window.pin();
-        window.skipString(maxKeyBytes);
-        if (!key.readCopy(window.data(), window.pinnedIndex(), window.index(), maxKeyBytes)) {
-            throw new RdbDamageException(
-                    "the key name at byte " + position + " exceeds the limit of " + maxKeyBytes + " bytes");
+        long length = window.skipString();
+        RdbString next = spareKey;
+        if (window.pinnedIndex() < 0
+                || !next.readCopy(window.data(), window.pinnedIndex(), window.index(), MAX_BUFFERED_KEY_BYTES)) {
+            DecodedString name = new LazyString.Encoded(snapshot, from, window.position()).decoded();
+            next = RdbString.of(name.read(length <= MAX_KEY_BYTES ? (int) length : KEY_PREFIX_BYTES));
         }
+        spareKey = key;
+        key = next;
+        keyBytes = Math.max(length, next.length());
         keySeen = true;
     }
 
@@ -311,9 +329,21 @@ public final class RdbSplitter {
         return db;
     }
 
-    /** The current key, or the last one before a function library. */
+    /** The current key, or the last one before a function library. Only its beginning, if there is a {@link #keyLimitProblem}. */
     public RdbString key() {
         return key;
+    }
+
+    /** Says that the current key's name is too long for this process, and what to do; null if it is not. */
+    public @Nullable String keyLimitProblem() {
+        if (keyBytes <= MAX_KEY_BYTES) {
+            return null;
+        }
+        return "The key that begins with '" + KeyText.abbreviate(key.data(), key.from(), SHOWN_PREFIX_BYTES) + "' (database " + db
+                + ") has a name of " + keyBytes + " bytes. Lockstep's limit is an eighth of its Java heap, and at most 1 GB; now "
+                + MAX_KEY_BYTES + " bytes. Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx"
+                + ((HEAP_BYTES_PER_KEY_BYTE + 1) * keyBytes >> 20)
+                + "m";
     }
 
     /** When the key expires, in milliseconds since 1970; -1 if it does not. */

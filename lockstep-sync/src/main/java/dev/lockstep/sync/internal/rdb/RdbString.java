@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.topology.internal.Plural;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -11,7 +10,7 @@ import java.util.Arrays;
  */
 public final class RdbString {
 
-    private static final int COMPRESSED = 0xc3;
+    static final int COMPRESSED = 0xc3;
     /** The most characters of a 32-bit number, with its sign. */
     private static final int MAX_INT_DIGITS = 11;
 
@@ -130,8 +129,7 @@ public final class RdbString {
             }
         }
         length = 0;
-        throw new RdbDamageException(
-                "a compressed string does not decompress to its declared length of " + Plural.of(plainLength, "byte"));
+        throw Lzf.damage(plainLength);
     }
 
     private void reserve(int bytes) {

@@ -170,6 +170,11 @@ public enum RdbType {
         };
     }
 
+    /** Whether a value in this encoding may contain listpacks. */
+    boolean hasListpacks() {
+        return isStream() || this == LIST_QUICKLIST_2 || this == HASH_TEMPLATE_ARRAY || name().contains("LISTPACK");
+    }
+
     boolean isStream() {
         return family == Family.STREAM;
     }

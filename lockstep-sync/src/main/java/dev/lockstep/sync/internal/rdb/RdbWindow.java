@@ -47,6 +47,12 @@ final class RdbWindow {
     private int checksumIndex;
 
     private final RestoreCost cost = new RestoreCost();
+    private LongListpackListener longListpackListener = (from, to) -> {};
+
+    /** Learns the bounds of each listpack that is long enough for its {@link BacklenForm} to matter. */
+    interface LongListpackListener {
+        void onSkipped(long from, long to) throws IOException, InterruptedException;
+    }
 
     /** @param computesChecksum whether the checksum of all bytes is wanted */
     RdbWindow(SnapshotBytes snapshot, int size, boolean computesChecksum) {
@@ -79,6 +85,10 @@ final class RdbWindow {
     /** Adds up the strings that are skipped. */
     RestoreCost cost() {
         return cost;
+    }
+
+    void setLongListpackListener(LongListpackListener listener) {
+        longListpackListener = listener;
     }
 
     int index() {
@@ -126,7 +136,8 @@ final class RdbWindow {
         return readLength(readUnsignedByte());
     }
 
-    private long readLength(int first) throws IOException, InterruptedException {
+    /** The same, after the number's first byte. */
+    long readLength(int first) throws IOException, InterruptedException {
         if (first < 0x40) {
             return first;
         } else if (first < 0x80) {
@@ -166,41 +177,35 @@ final class RdbWindow {
         cursor += (int) left;
     }
 
-    void skipString() throws IOException, InterruptedException {
-        skipString(Long.MAX_VALUE);
-    }
-
-    /** Skips a string in any encoding (raw, an integer of 1, 2 or 4 bytes, or LZF), which may take at most {@code maxLength} bytes here. */
-    void skipString(long maxLength) throws IOException, InterruptedException {
+    /** Skips a string in any encoding (raw, an integer of 1, 2 or 4 bytes, or LZF). Returns its decoded length; 0 for an integer. */
+    long skipString() throws IOException, InterruptedException {
         int first = readUnsignedByte();
+        long storedBytes;
+        long decodedBytes;
         if (first >>> 6 != 3) {
-            long length = bounded(requireNonNegative(readLength(first)), maxLength);
-            cost.addString(length);
-            skip(length);
-            return;
+            storedBytes = requireNonNegative(readLength(first));
+            decodedBytes = storedBytes;
+        } else if (first < RdbString.COMPRESSED) {
+            storedBytes = 1L << (first & 0x3f);
+            decodedBytes = 0;
+        } else if (first == RdbString.COMPRESSED) {
+            storedBytes = readCount();
+            decodedBytes = readCount();
+        } else {
+            cursor--;
+            throw corruption("invalid string encoding " + first);
         }
-        switch (first & 0x3f) {
-            case 0, 1, 2 -> {
-                cost.addString(0);
-                skip(1L << (first & 0x3f));
-            }
-            case 3 -> {
-                long compressed = readCount();
-                cost.addString(readCount());
-                skip(bounded(compressed, maxLength));
-            }
-            default -> {
-                cursor--;
-                throw corruption("invalid string encoding " + first);
-            }
-        }
+        cost.addString(decodedBytes);
+        skip(storedBytes);
+        return decodedBytes;
     }
 
-    private long bounded(long length, long maxLength) {
-        if (length > maxLength) {
-            throw corruption("string length " + length + " exceeds the limit of " + maxLength + " bytes");
+    /** Skips a string that is a listpack. */
+    void skipListpack() throws IOException, InterruptedException {
+        long from = position();
+        if (skipString() >= BacklenForm.MIN_AMBIGUOUS_BYTES) {
+            longListpackListener.onSkipped(from, position());
         }
-        return length;
     }
 
     private void ensureAvailable(int bytes) throws IOException, InterruptedException {

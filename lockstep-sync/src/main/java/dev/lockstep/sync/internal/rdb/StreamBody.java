@@ -19,41 +19,35 @@ import java.util.Set;
  */
 final class StreamBody implements PayloadBody {
 
-    private interface Replacement {
-        void writeTo(PayloadOutput out) throws InterruptedException, RetryLaterException;
-    }
-
-    private record Edit(long from, long to, Replacement replacement) {}
-
-    private static final Replacement NOTHING = out -> {};
-
     private final StoredValue value;
-    private final List<Edit> edits = new ArrayList<>();
+    private final List<Edit> edits;
     /** The information that the conversion drops. */
     private final Set<Loss> losses = EnumSet.noneOf(Loss.class);
 
     private final long length;
 
-    static StreamBody whole(StoredValue value, RdbType targetType)
+    /** @param nodeEdits further edits, within the nodes that hold the messages */
+    static StreamBody whole(StoredValue value, RdbType targetType, List<Edit> nodeEdits)
             throws IOException, InterruptedException, RetryLaterException {
-        return new StreamBody(value, targetType, true);
+        return new StreamBody(value, targetType, true, nodeEdits);
     }
 
     /** Converts only the consumer groups, with their consumers and pending entries. The result is a stream without messages. */
     static StreamBody withoutMessages(StoredValue value, RdbType targetType)
             throws IOException, InterruptedException, RetryLaterException {
-        return new StreamBody(value, targetType, false);
+        return new StreamBody(value, targetType, false, List.of());
     }
 
-    private StreamBody(StoredValue value, RdbType targetType, boolean withMessages)
+    private StreamBody(StoredValue value, RdbType targetType, boolean withMessages, List<Edit> nodeEdits)
             throws IOException, InterruptedException, RetryLaterException {
         this.value = value;
+        this.edits = new ArrayList<>(nodeEdits);
         // With true, the scanner records each version-dependent byte range (a part), and the encoding that introduced
         // it.
         StreamScanner scanner = new StreamScanner(value.open(), true);
         scanner.skip(value.type());
         if (!scanner.hasRecordedAll()) {
-            throw new OperatorNeededException("the stream has too many consumer groups and consumers for sync to"
+            throw new OperatorNeededException("the stream has too many consumer groups and consumers for Lockstep to"
                     + " convert it to " + targetType
                     + ". Leave the key out with --exclude, or copy to a newer server.");
         }
@@ -77,7 +71,7 @@ final class StreamBody implements PayloadBody {
             // Remove the fields that the target's encoding lacks. The only field that may have to be inserted is a
             // group's count of entries read.
             if (!targetType.isAtLeast(part.since())) {
-                edits.add(new Edit(part.from(), part.to(), NOTHING));
+                edits.add(new Edit(part.from(), part.to(), Edit.NOTHING));
             } else if (!value.type().isAtLeast(part.since())) {
                 // -1 is unknown, so the server estimates it
                 edits.add(new Edit(part.from(), part.to(), out -> out.writeLength(-1)));
@@ -125,12 +119,6 @@ final class StreamBody implements PayloadBody {
 
     @Override
     public void writeTo(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException {
-        long position = 0;
-        for (Edit edit : edits) {
-            out.copy(value.bytes(), position, edit.from());
-            edit.replacement().writeTo(out);
-            position = edit.to();
-        }
-        out.copy(value.bytes(), position, value.length());
+        Edit.apply(edits, value.bytes(), value.length(), out);
     }
 }

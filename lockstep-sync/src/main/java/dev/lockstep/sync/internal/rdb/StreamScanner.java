@@ -45,7 +45,7 @@ final class StreamScanner {
     void skip(RdbType type) throws IOException, InterruptedException {
         for (long nodes = window.readCount(); nodes > 0; nodes--) {
             window.skipString();
-            window.skipString();
+            window.skipListpack();
         }
         // The length and the last ID; then the first ID, the highest deleted ID and the count of added entries.
         skipNumbers(3);

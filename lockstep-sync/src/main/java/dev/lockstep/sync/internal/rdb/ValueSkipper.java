@@ -3,7 +3,6 @@ package dev.lockstep.sync.internal.rdb;
 import java.io.IOException;
 import java.util.EnumMap;
 import java.util.Map;
-import java.util.Objects;
 
 /** Finds the end of a value in an RDB snapshot, by reading its lengths and skipping its content. Not thread-safe. */
 final class ValueSkipper {
@@ -24,14 +23,16 @@ final class ValueSkipper {
         this.templates = templates;
         this.window = window;
         this.stream = new StreamScanner(window, false);
-        for (RdbType type : RdbType.values()) {
-            layouts.put(type, layout(type));
-        }
     }
 
     /** Advances the cursor past one value of this type. */
     void skip(RdbType type) throws IOException, InterruptedException {
-        Objects.requireNonNull(layouts.get(type)).skip();
+        Part layout = layouts.get(type);
+        if (layout == null) {
+            layout = layout(type);
+            layouts.put(type, layout);
+        }
+        layout.skip();
     }
 
     private interface Part {
@@ -41,24 +42,25 @@ final class ValueSkipper {
     /** Returns the skipper for a type's layout. The switch has no default, so that a new type fails to compile. */
     private Part layout(RdbType type) {
         Part string = window::skipString;
+        Part listpack = window::skipListpack;
         Part number = window::readLength;
         Part eightBytes = () -> window.skip(8); // a time, or a score
         Part pair = sequence(string, string);
         return switch (type) {
-            case STRING, HASH_ZIPMAP, LIST_ZIPLIST, SET_INTSET, ZSET_ZIPLIST, HASH_ZIPLIST -> string;
-            case HASH_LISTPACK, ZSET_LISTPACK, SET_LISTPACK, HASH_TEMPLATE_LISTPACK_REF, FUNCTION -> string;
+            case STRING, HASH_ZIPMAP, LIST_ZIPLIST, SET_INTSET, ZSET_ZIPLIST, HASH_ZIPLIST, FUNCTION -> string;
+            case HASH_LISTPACK, ZSET_LISTPACK, SET_LISTPACK, HASH_TEMPLATE_LISTPACK_REF -> listpack;
             case LIST, SET, LIST_QUICKLIST -> repeated(string);
-            case LIST_QUICKLIST_2 -> repeated(sequence(number, string));
+            case LIST_QUICKLIST_2 -> repeated(this::skipQuicklistNode);
             case HASH -> repeated(pair);
             case ZSET -> repeated(sequence(string, this::skipTextScore));
             case ZSET_2, SET_2 -> repeated(sequence(string, eightBytes));
             case HASH_2 -> repeated(sequence(pair, eightBytes));
             case HASH_METADATA -> sequence(eightBytes, repeated(sequence(number, pair)));
             case SET_METADATA -> sequence(eightBytes, repeated(sequence(number, string)));
-            case HASH_LISTPACK_EX, SET_LISTPACK_EX -> sequence(eightBytes, string);
+            case HASH_LISTPACK_EX, SET_LISTPACK_EX -> sequence(eightBytes, listpack);
             case ARRAY -> this::skipArray;
             case PATH_HASH -> repeated(sequence(string, repeated(pair)));
-            case HASH_TEMPLATE_LISTPACK -> sequence(this::skipInlineNames, string);
+            case HASH_TEMPLATE_LISTPACK -> sequence(this::skipInlineNames, listpack);
             case HASH_TEMPLATE_ARRAY -> () -> skipStrings(skipInlineNames());
             case HASH_TEMPLATE_ARRAY_REF -> () -> skipStrings(templates.size(window.readCount()));
             case BITMAP -> sequence(window::readCount, string);
@@ -81,6 +83,14 @@ final class ValueSkipper {
                 part.skip();
             }
         };
+    }
+
+    private void skipQuicklistNode() throws IOException, InterruptedException {
+        if (window.readLength() == ElementReader.PLAIN_NODE) {
+            window.skipString();
+        } else {
+            window.skipListpack();
+        }
     }
 
     private void skipTextScore() throws IOException, InterruptedException {
@@ -119,8 +129,9 @@ final class ValueSkipper {
     private long skipInlineNames() throws IOException, InterruptedException {
         long form = window.readLength();
         if (form == 0) {
-            PackedCursor names =
-                    PackedCursor.listpack(LazyString.read(window, source).bytes());
+            long from = window.position();
+            window.skipListpack();
+            PackedCursor names = PackedCursor.listpack(new LazyString.Encoded(source, from, window.position()).bytes());
             long count = 0;
             for (; names.hasNext(); names.next()) {
                 count++;

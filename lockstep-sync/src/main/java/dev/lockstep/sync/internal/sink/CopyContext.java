@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyHashSet;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.key.SipHash;
+import dev.lockstep.sync.internal.rdb.BacklenForm;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.ExpiryQuery;
@@ -61,6 +62,9 @@ public final class CopyContext {
     /** The target's capabilities and RDB version; null until the lease is acquired. */
     private volatile @Nullable TargetFacts facts;
 
+    /** Read at each connection, since a failover may bring another release. */
+    private volatile BacklenForm backlenForm = BacklenForm.WIDE;
+
     /**
      * @param source names the source in the target's list of copies, without secrets
      * @param warnings receives a warning for each thing that cannot be copied
@@ -91,6 +95,10 @@ public final class CopyContext {
 
     void setFacts(TargetFacts targetFacts) {
         facts = targetFacts;
+    }
+
+    void setBacklenForm(BacklenForm form) {
+        backlenForm = form;
     }
 
     /** Connects to all primaries of the target. */
@@ -125,7 +133,7 @@ public final class CopyContext {
     }
 
     public RdbFormat targetFormat() {
-        return Objects.requireNonNull(facts).format();
+        return new RdbFormat(Objects.requireNonNull(facts).format().version(), backlenForm);
     }
 
     /** How the target reports expiry times. */

@@ -6,6 +6,8 @@ import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.rdb.BacklenForm;
+import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.sync.internal.server.ServerAccess;
@@ -18,6 +20,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.internal.KeySlot;
+import dev.lockstep.topology.internal.ServerVersion;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -25,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +51,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private final List<TargetNode> all;
     private final TargetNode recordsNode;
     private final KeySelection selection;
+    private final Supplier<RdbFormat> format;
     /**
      * Blocks (fences) the connections of earlier instances and processes, so that their delayed writes are never executed. It identifies
      * them by client name.
@@ -63,6 +68,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private TargetNodes(CopyContext context) throws RetryLaterException {
         this.target = context.target();
         this.selection = context.selection();
+        this.format = context::targetFormat;
         this.sharded = target.isSharded();
         List<NodeAddress> owners = slotOwners(target);
         // Limits the unanswered bytes of all these connections together.
@@ -113,6 +119,9 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
             ServerConnection records = primaries.recordsConnection();
             context.lease().renew(records); // only the lease holder may fence others
             context.lease().requireSameTarget(primaries.connections());
+            context.setBacklenForm(BacklenForm.of(primaries.readFacts().stream()
+                    .map(facts -> ServerVersion.of(facts.info()))
+                    .toList()));
             context.fence().admit(primaries);
             context.lease().renew(records); // again, now that a successor can find and fence these connections
             primaries.isAdmitted = true;
@@ -283,6 +292,11 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     /** This process's identity among the processes that share the copy. */
     Member member() {
         return fence.member();
+    }
+
+    /** The format that RESTORE takes. */
+    public RdbFormat format() {
+        return format.get();
     }
 
     public KeySelection selection() {
