@@ -401,7 +401,7 @@ public final class ApplyPlanner {
             return adapter.convertPayload(payload);
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException(
-                    "Sync stopped, because it cannot replay the source's RESTORE of " + description + ". Cause: "
+                    "The source's RESTORE of " + description + " cannot be replayed: "
                             + e.getMessage(),
                     e);
         }

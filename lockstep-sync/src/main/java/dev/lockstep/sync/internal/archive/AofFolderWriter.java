@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.archive;
 
-import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.UnitSource;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.file.DroppedSlots;
 import dev.lockstep.sync.internal.file.VerifiedFile;
@@ -145,7 +145,7 @@ public final class AofFolderWriter {
             }
             long number = 0;
             for (VerifiedFile file : shard.files()) {
-                CommandStream stream = file.commands();
+                UnitSource stream = file.commands();
                 for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
                     for (int i = 0; i < unit.commandCount(); i++) {
                         if (!dropped.dropsCommand(unit.command(i), ++number)) {

@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.command.CommandExpiry;
-import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.UnitSource;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.VerifiedFile;
 import dev.lockstep.sync.internal.file.VerifiedServerData;
@@ -86,7 +86,7 @@ final class KeySample {
     }
 
     private void applyCommands(VerifiedFile file) throws IOException, InterruptedException {
-        CommandStream stream = file.commands();
+        UnitSource stream = file.commands();
         for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
             for (int i = 0; i < unit.commandCount(); i++) {
                 apply(unit.database(i), unit.command(i));

@@ -67,7 +67,7 @@ public final class CommandFilter {
             return filterKnown(command, args, database, selection);
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
             return Result.refused(command.commandName() + " has unexpected arguments (argc=" + args.argCount()
-                    + "), so sync cannot determine which of its keys to copy. The source may be newer than this"
+                    + "), so Lockstep cannot determine which of its keys to copy. The source may be newer than this"
                     + " version of Lockstep supports");
         }
     }
@@ -215,7 +215,7 @@ public final class CommandFilter {
         int[] written = command.writtenKeyIndexes(args);
         byte[] key = args.bytes(written[written.length - 1]);
         return Result.refused(command.commandName() + " computes the key '" + KeyText.abbreviate(key)
-                + "' from keys that are excluded from the sync. Adjust --include and --exclude to cover all of these"
+                + "' from keys that are excluded. Adjust --include and --exclude to cover all of these"
                 + " keys, or none of them");
     }
 

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  * An incremental RESP parser that splits a replication stream or AOF file into units: single commands or whole transactions. Confined to
  * one thread.
  */
-public final class CommandStream {
+public final class CommandStream implements UnitSource {
     /* The parser keeps its state, so a unit that arrives in many pieces is not parsed from the start each time. The buffer holds one whole
      * unit, plus whatever was read with it. So a value of 512 MB is on the heap, and twice while the unit is copied out. The buffer grows
      * as bytes arrive, never because of an announced length.
@@ -114,6 +114,7 @@ public final class CommandStream {
      * @throws OperatorNeededException if the stream is malformed, after which it cannot be read further
      * @throws IOException if the byte source fails
      */
+    @Override
     public @Nullable ReplicationUnit next(long waitNanos) throws IOException, InterruptedException {
         while (true) {
             while (readIndex < writeIndex) {

@@ -33,7 +33,7 @@ public final class ReplicationUnit {
         this.transaction = transaction;
     }
 
-    static ReplicationUnit empty(long startOffset, long endOffset, int databaseAfter) {
+    public static ReplicationUnit empty(long startOffset, long endOffset, int databaseAfter) {
         return new ReplicationUnit(startOffset, endOffset, NO_COMMANDS, NO_DATABASES, databaseAfter, false);
     }
 

@@ -1,16 +1,17 @@
 package dev.lockstep.sync.internal.file;
 
-import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.UnitSource;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 
 /**
  * The intact prefix of an RDB or AOF file. Positions are in uncompressed bytes.
  *
- * @param snapshotEnd the end of the snapshot, or of its last intact key; 0 if the file has no snapshot
- * @param isSnapshotComplete whether the snapshot has its own trailer
+ * @param snapshotEnd the end of the snapshot, or of its last key before damage or an embedded command; 0 if there is none
+ * @param isSnapshotComplete whether the snapshot has its own trailer before {@code snapshotEnd}
+ * @param replayEnd the end of the rest of the snapshot, which is read as commands; {@code snapshotEnd} if it embeds none
  * @param end the end of the last complete command; {@code snapshotEnd} if there is none
  */
-public record VerifiedFile(DataFile file, long snapshotEnd, boolean isSnapshotComplete, long end) {
+public record VerifiedFile(DataFile file, long snapshotEnd, boolean isSnapshotComplete, long replayEnd, long end) {
 
     /** The EOF opcode, and the all-zero checksum that means "not computed". */
     private static final byte[] RDB_TRAILER = {-1, 0, 0, 0, 0, 0, 0, 0, 0};
@@ -19,7 +20,7 @@ public record VerifiedFile(DataFile file, long snapshotEnd, boolean isSnapshotCo
         return snapshotEnd > 0;
     }
 
-    /** The snapshot. A damaged one gets a synthetic trailer after its last intact key. */
+    /** The snapshot. An incomplete one gets a synthetic trailer after its last key. */
     public SnapshotBytes snapshot() {
         SnapshotBytes intact = file.slice(0, snapshotEnd);
         SnapshotBytes trailer = SnapshotBytes.of(RDB_TRAILER, 0, isSnapshotComplete ? 0 : RDB_TRAILER.length);
@@ -27,7 +28,8 @@ public record VerifiedFile(DataFile file, long snapshotEnd, boolean isSnapshotCo
                 position < snapshotEnd ? intact.read(position, into) : trailer.read(position - snapshotEnd, into);
     }
 
-    public CommandStream commands() {
-        return file.commands(snapshotEnd, end);
+    public UnitSource commands() {
+        UnitSource following = file.commands(replayEnd, end);
+        return replayEnd == snapshotEnd ? following : new SnapshotReplay(file, snapshotEnd, replayEnd, following);
     }
 }

@@ -139,6 +139,8 @@ public final class VerifiedServerData implements AutoCloseable {
         private final Progress progress;
         private long snapshotEnd;
         private boolean isSnapshotComplete;
+        private boolean hasEmbeddedCommand;
+        private long replayEnd;
         private long intactEnd;
 
         FileVerifier(DataFile file, ServerFiles.Part part, Progress progress) {
@@ -162,20 +164,28 @@ public final class VerifiedServerData implements AutoCloseable {
             } catch (ZipException e) {
                 recordDamage(part, intactEnd, "its gzip data is damaged (" + e.getMessage() + ")");
             }
-            files.add(new VerifiedFile(file, snapshotEnd, isSnapshotComplete, intactEnd));
+            files.add(new VerifiedFile(file, snapshotEnd, isSnapshotComplete && !hasEmbeddedCommand, replayEnd, intactEnd));
         }
 
         private void readSnapshot() throws IOException, InterruptedException {
-            RdbSplitter splitter = new RdbSplitter(file);
+            RdbSplitter splitter = RdbSplitter.withCommands(file, true);
             try {
                 for (RdbSplitter.Item item = null; item != RdbSplitter.Item.END; ) {
                     item = splitter.next();
                     if (item == RdbSplitter.Item.KEY) {
                         keyCount++;
                         droppedSlots.onSnapshotKey(splitter.key());
+                    } else if (item == RdbSplitter.Item.COMMAND) {
+                        commandCount++;
+                        hasEmbeddedCommand = true;
                     }
-                    snapshotEnd = splitter.position();
-                    advance(snapshotEnd);
+                    replayEnd = splitter.position();
+                    if (hasEmbeddedCommand) {
+                        maxCommandBytes = Math.max(maxCommandBytes, replayEnd - intactEnd);
+                    } else {
+                        snapshotEnd = replayEnd;
+                    }
+                    advance(replayEnd);
                 }
                 isSnapshotComplete = true;
             } catch (OperatorNeededException e) {

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
+import dev.lockstep.sync.internal.command.UnitSource;
 import dev.lockstep.sync.internal.failure.DivergenceException;
 import dev.lockstep.sync.internal.failure.KeyDiffersException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
@@ -27,7 +27,7 @@ final class AofCommandReader {
     static void forEach(VerifiedFile file, Handler handler) throws RetryLaterException, InterruptedException {
         long position = file.snapshotEnd();
         try {
-            CommandStream stream = file.commands();
+            UnitSource stream = file.commands();
             for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
                 for (int i = 0; i < unit.commandCount(); i++) {
                     handler.onCommand(unit, i);

@@ -1,12 +1,12 @@
 package dev.lockstep.sync.internal.load;
 
 import dev.lockstep.sync.internal.apply.SnapshotInspector;
-import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.command.SearchCommands;
+import dev.lockstep.sync.internal.command.UnitSource;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.VerifiedFile;
@@ -39,7 +39,7 @@ interface KeyChangeVisitor {
                 if (file.hasSnapshot()) {
                     new SnapshotInspector(file.snapshot()).forEachWithExpiry(this::onWrite);
                 }
-                CommandStream stream = file.commands();
+                UnitSource stream = file.commands();
                 for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
                     for (int i = 0; i < unit.commandCount(); i++) {
                         dispatch(unit.database(i), resolver.resolve(unit.command(i)));

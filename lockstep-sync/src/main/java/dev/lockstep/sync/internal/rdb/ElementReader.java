@@ -68,6 +68,11 @@ final class ElementReader {
             case HASH_2 -> repeated(() -> receiver.onElement(readString(), readString(), readValkeyExpiryMillis()));
             case SET_2 -> repeated(() -> receiver.onElement(readString(), null, readValkeyExpiryMillis()));
             case HASH_METADATA, SET_METADATA -> this::readWithRedisExpiries;
+            case HASH_METADATA_RC ->
+                repeated(() -> {
+                    long expireAtMillis = window.readLength();
+                    receiver.onElement(readString(), readString(), expireAtMillis);
+                });
             // The two flags of readPacked are hasValues and hasExpiries.
             case LIST_QUICKLIST -> repeated(() -> readPacked(PackedCursor.ziplist(readBytes()), false, false));
             case LIST_QUICKLIST_2 -> repeated(this::readQuicklistNode);
@@ -76,6 +81,7 @@ final class ElementReader {
             case ZSET_ZIPLIST, HASH_ZIPLIST -> () -> readPacked(PackedCursor.ziplist(readBytes()), true, false);
             case SET_LISTPACK -> () -> readPacked(PackedCursor.listpack(readBytes()), false, false);
             case ZSET_LISTPACK, HASH_LISTPACK -> () -> readPacked(PackedCursor.listpack(readBytes()), true, false);
+            case HASH_LISTPACK_EX_RC -> () -> readPacked(PackedCursor.listpack(readBytes()), true, true);
             case HASH_LISTPACK_EX, SET_LISTPACK_EX ->
                 () -> {
                     // The earliest expiry time, which is not needed.

@@ -34,7 +34,7 @@ final class HashTemplates {
         }
         if (locationById.size() == MAX_TEMPLATES) {
             throw new OperatorNeededException("The snapshot has more than " + MAX_TEMPLATES
-                    + " hash templates, the maximum that sync supports. Set hash-min-template-entries to 0"
+                    + " hash templates, the maximum that Lockstep supports. Set hash-min-template-entries to 0"
                     + " on the source, and rewrite the hashes");
         }
         locationById.put(id, new Location(from, window.position(), nameCount));

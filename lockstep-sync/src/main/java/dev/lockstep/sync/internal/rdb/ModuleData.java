@@ -75,7 +75,7 @@ public final class ModuleData {
                         + " copied. Recreate them on the target with FT.DICTADD";
             default ->
                 "The source has auxiliary data of module type " + type
-                        + ". This data is not stored in keys, so sync does not copy it. The module's keys are copied. Set"
+                        + ". This data is not stored in keys, so Lockstep does not copy it. The module's keys are copied. Set"
                         + " up the module on the target the same way as on the source";
         };
     }

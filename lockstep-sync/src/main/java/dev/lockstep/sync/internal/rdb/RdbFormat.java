@@ -40,9 +40,8 @@ public record RdbFormat(int version, BacklenForm backlenForm) {
         String magic = new String(data, from, MAGIC_BYTES, ISO_8859_1);
         if (magic.startsWith("VCS")) {
             throw new OperatorNeededException(
-                    "The snapshot uses the compressed format of Valkey 9.2 or later (header 'VCS'), which sync cannot"
-                            + " read. Disable"
-                            + " whole-file snapshot compression on the source.");
+                    "The snapshot uses the compressed format of Valkey 9.2 or later (header 'VCS'), which Lockstep cannot"
+                            + " read. Disable whole-file snapshot compression on the server, and take a new snapshot.");
         }
         if (!magic.matches("REDIS[0-9]{4}|VALKEY[0-9]{3}")) {
             String detail = " begins with '" + KeyText.excerpt(data, from, MAGIC_BYTES)

@@ -7,6 +7,7 @@ import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.util.BitSet;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,6 +31,8 @@ public final class RdbSplitter {
         KEY,
         /** A function library; it has a value, and no key. */
         FUNCTION,
+        /** A write that Valkey ran while it sent the snapshot to a replica. Only {@link #withCommands} returns it. */
+        COMMAND,
         /** The end; the checksum was right, or the server wrote none. */
         END
     }
@@ -41,6 +44,9 @@ public final class RdbSplitter {
 
     /** Redis' opcode for the field names that hashes share. */
     private static final int TEMPLATE = 242;
+
+    /** Valkey's opcode for an {@link EmbeddedCommand}. */
+    private static final int COMMAND = 242;
 
     private static final int FIRST_OPCODE = 240;
 
@@ -75,6 +81,8 @@ public final class RdbSplitter {
     private RdbString spareKey = new RdbString();
 
     private long keyBytes;
+    private boolean allowsCommands;
+    private @Nullable EmbeddedCommand command;
     private boolean headerRead;
     private @Nullable Item item;
     private int db;
@@ -96,6 +104,13 @@ public final class RdbSplitter {
         this.snapshot = snapshot;
         this.templates = new HashTemplates(snapshot);
         this.value = new RawValue(snapshot, window, templates, this::describePosition);
+    }
+
+    /** A cursor that also returns commands. A file may have them, but a source sends them only to a replica that asks for them. */
+    public static RdbSplitter withCommands(SnapshotBytes snapshot, boolean verifiesChecksum) {
+        RdbSplitter splitter = new RdbSplitter(snapshot, DEFAULT_WINDOW_BYTES, verifiesChecksum);
+        splitter.allowsCommands = true;
+        return splitter;
     }
 
     /**
@@ -171,6 +186,9 @@ public final class RdbSplitter {
                         return Item.KEY;
                     } else if (KeyAttributes.isAttributeOpcode(code, facts.format())) {
                         attributes = attributes.readNext(code, window, snapshot);
+                    } else if (code == COMMAND && allowsCommands && facts.format().supports(EmbeddedCommand.SINCE)) {
+                        command = EmbeddedCommand.skip(window, snapshot);
+                        return Item.COMMAND;
                     } else {
                         readVendorOpcode(code, position);
                     }
@@ -349,6 +367,11 @@ public final class RdbSplitter {
     /** When the key expires, in milliseconds since 1970; -1 if it does not. */
     public long expireAtMillis() {
         return expireAtMillis;
+    }
+
+    /** The name and the arguments of the current command. */
+    public byte[][] command() throws IOException, InterruptedException {
+        return Objects.requireNonNull(command).arguments();
     }
 
     public RawValue value() {

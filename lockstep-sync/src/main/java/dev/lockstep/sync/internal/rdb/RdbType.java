@@ -33,6 +33,8 @@ public enum RdbType {
     SET_LISTPACK(20, 11, Family.SET, "a listpack-encoded set"),
     STREAM_3(21, 11, Family.STREAM, "a Redis 7.2 stream"),
     HASH_2(22, 80, Family.HASH, "a Valkey hash with field TTLs"),
+    HASH_METADATA_RC(22, 12, Family.HASH, "a hash with field TTLs of a Redis 7.4 release candidate"),
+    HASH_LISTPACK_EX_RC(23, 12, Family.HASH, "a listpack-encoded hash with field TTLs of a Redis 7.4 release candidate"),
     HASH_METADATA(24, 12, Family.HASH, "a hash with field TTLs"),
     HASH_LISTPACK_EX(25, 12, Family.HASH, "a listpack-encoded hash with field TTLs"),
     STREAM_4(26, 13, Family.STREAM, "a Redis 8.6 stream"),
@@ -95,7 +97,7 @@ public enum RdbType {
 
     /**
      * Returns the encoding that a type byte denotes in an RDB version. Redis and Valkey use some bytes differently. Returns null if the
-     * byte is unknown, or was used only by release candidates.
+     * byte is unknown.
      */
     static @Nullable RdbType of(int code, RdbFormat format) {
         RdbType type = (format.isValkey() ? OF_VALKEY : OF_REDIS)[code];
@@ -128,6 +130,7 @@ public enum RdbType {
             case HASH_TEMPLATE_LISTPACK_REF, HASH_TEMPLATE_ARRAY_REF ->
                 List.of(HASH); // only the snapshot has the template
             case HASH_METADATA, HASH_LISTPACK_EX -> List.of(this, HASH_2, HASH);
+            case HASH_METADATA_RC, HASH_LISTPACK_EX_RC -> List.of(HASH_METADATA, HASH_2, HASH);
             case HASH_2 -> List.of(this, HASH_METADATA, HASH);
             case SET_LISTPACK -> List.of(this, SET);
             case SET_METADATA, SET_LISTPACK_EX -> List.of(this, SET_2, SET);
@@ -158,7 +161,7 @@ public enum RdbType {
      */
     Set<Loss> losableParts() {
         return switch (this) {
-            case HASH_METADATA, HASH_LISTPACK_EX, HASH_2 -> Set.of(Loss.FIELD_EXPIRY);
+            case HASH_METADATA, HASH_LISTPACK_EX, HASH_METADATA_RC, HASH_LISTPACK_EX_RC, HASH_2 -> Set.of(Loss.FIELD_EXPIRY);
             case SET_METADATA, SET_LISTPACK_EX, SET_2 -> Set.of(Loss.MEMBER_EXPIRY);
             case STREAM_4 -> Set.of(Loss.DUPLICATE_IDS);
             case STREAM_5 -> Set.of(Loss.DUPLICATE_IDS, Loss.RELEASED_ENTRIES);
@@ -173,6 +176,11 @@ public enum RdbType {
     /** Whether a value in this encoding may contain listpacks. */
     boolean hasListpacks() {
         return isStream() || this == LIST_QUICKLIST_2 || this == HASH_TEMPLATE_ARRAY || name().contains("LISTPACK");
+    }
+
+    /** Whether no stable release writes it. */
+    boolean isOfReleaseCandidate() {
+        return this == HASH_METADATA_RC || this == HASH_LISTPACK_EX_RC;
     }
 
     boolean isStream() {

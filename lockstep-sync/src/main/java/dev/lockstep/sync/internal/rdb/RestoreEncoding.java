@@ -38,7 +38,7 @@ public record RestoreEncoding(
     public static List<RestoreEncoding> refusals(RdbFormat source, RdbFormat target) {
         List<RestoreEncoding> refusals = new ArrayList<>();
         for (RdbType type : RdbType.values()) {
-            if (source.mayContain(type.since()) && !type.isStream()) {
+            if (source.mayContain(type.since()) && !type.isStream() && !type.isOfReleaseCandidate()) {
                 RestoreEncoding encoding = of(type, target);
                 if (!encoding.isAccepted()) {
                     refusals.add(encoding);

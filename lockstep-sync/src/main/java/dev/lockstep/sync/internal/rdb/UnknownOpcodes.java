@@ -4,23 +4,17 @@ package dev.lockstep.sync.internal.rdb;
 final class UnknownOpcodes {
 
     private static final String UPGRADE =
-            "Upgrade the source to a stable version, or delete the data written by the release candidate."
-                    + " Then restart the sync.";
+            "Stable releases do not read it either. Delete that data on a server of the release candidate, and take a new snapshot.";
 
     private UnknownOpcodes() {}
 
     static String explain(int code, RdbFormat format) {
         return switch (code) {
             case 6 -> "type byte 6, a module value written by a release candidate of Redis 4.0. " + UPGRADE;
-            case 22, 23 ->
-                format.isValkey()
-                        ? unknown(code, format)
-                        : "type byte " + code + ", a hash with field TTLs written by a release candidate of Redis 7.4. "
-                                + UPGRADE;
             case 242 ->
-                format.isValkey()
-                        ? "opcode 242, a command embedded in the snapshot. Sync does not support or request embedded"
-                                + " commands; a proxy may have requested them. Connect to the source directly."
+                format.supports(EmbeddedCommand.SINCE)
+                        ? "opcode 242, a command embedded in the snapshot. Lockstep does not request these from a source, but a"
+                                + " proxy may have. Connect to the source directly."
                         : unknown(code, format);
             case 246 -> "opcode 246, a function library written by a release candidate of Redis 7.0. " + UPGRADE;
             default -> unknown(code, format);

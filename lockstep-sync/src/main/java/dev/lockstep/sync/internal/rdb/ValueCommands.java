@@ -182,7 +182,7 @@ final class ValueCommands {
     OperatorNeededException tooLarge(String reason) {
         return new OperatorNeededException(value.type() + " exceeds the target's payload limit of " + maxArgumentBytes
                 + " bytes, and " + reason
-                + ". Raise proto-max-bulk-len and client-query-buffer-limit on the target (sync needs +config|get to"
+                + ". Raise proto-max-bulk-len and client-query-buffer-limit on the target (Lockstep needs +config|get to"
                 + " read them), or leave the key out with --exclude.");
     }
 

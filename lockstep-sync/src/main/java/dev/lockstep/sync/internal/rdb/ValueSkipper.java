@@ -56,6 +56,8 @@ final class ValueSkipper {
             case ZSET_2, SET_2 -> repeated(sequence(string, eightBytes));
             case HASH_2 -> repeated(sequence(pair, eightBytes));
             case HASH_METADATA -> sequence(eightBytes, repeated(sequence(number, pair)));
+            case HASH_METADATA_RC -> repeated(sequence(number, pair));
+            case HASH_LISTPACK_EX_RC -> listpack;
             case SET_METADATA -> sequence(eightBytes, repeated(sequence(number, string)));
             case HASH_LISTPACK_EX, SET_LISTPACK_EX -> sequence(eightBytes, listpack);
             case ARRAY -> this::skipArray;
