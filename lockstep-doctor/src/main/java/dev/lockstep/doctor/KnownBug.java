@@ -24,6 +24,7 @@ record KnownBug(
 
     private static final Message AOF_SKIPPED_COMMANDS_TEXT = Message.of("doctor.known-bug.aof-skipped");
     private static final Message STALLED_CONNECTIONS_TEXT = Message.of("doctor.known-bug.stall");
+    private static final Message LISTPACK_TEXT = Message.of("doctor.known-bug.listpack");
 
     static final List<KnownBug> ALL = List.of(
             redis("6.2.4", enabled("repl-diskless-sync"), Message.of("doctor.known-bug.diskless-crash")),
@@ -38,6 +39,9 @@ record KnownBug(
             redis("8.2.7", KnownBug::replicates, STALLED_CONNECTIONS_TEXT),
             redis("8.6.2", KnownBug::replicates, Message.of("doctor.known-bug.resync-crash")),
             redis("8.6.4", KnownBug::replicates, STALLED_CONNECTIONS_TEXT),
+            rareInRedis("8.8.5", LISTPACK_TEXT),
+            rareInRedis("8.10.4", LISTPACK_TEXT),
+            rareInValkey("9.1.3", server -> true, LISTPACK_TEXT),
             rareInValkey("8.0.11", enabled("appendonly"), AOF_TRUNCATION_TEXT),
             rareInValkey("8.0.11", enabled("appendonly"), AOF_SKIPPED_COMMANDS_TEXT),
             rareInValkey("8.1.2", KnownBug::replicates, Message.of("doctor.known-bug.pause-ignored")),
@@ -57,6 +61,10 @@ record KnownBug(
 
     private static KnownBug redis(String fixedIn, Predicate<Server> affects, Message description) {
         return new KnownBug(ServerVersion.parse("redis " + fixedIn), Severity.WARN, affects, false, description);
+    }
+
+    private static KnownBug rareInRedis(String fixedIn, Message description) {
+        return new KnownBug(ServerVersion.parse("redis " + fixedIn), Severity.NOTE, server -> true, false, description);
     }
 
     private static KnownBug rareInValkey(String fixedIn, Predicate<Server> affects, Message description) {
