@@ -151,7 +151,8 @@ public final class Backup {
     /**
      * As {@link #run}, but returns as soon as a restorable moment recorded by this call is on disk.
      *
-     * @throws SyncException also if the backup stalls for five minutes, or the {@link #after} program fails
+     * @throws SyncException also if the backup stalls for five minutes, the source sends data that a restore could not read, or the
+     *     {@link #after} program fails
      */
     public BackupState once() throws InterruptedException {
         backUp(/* once= */ true);

@@ -329,12 +329,18 @@ public final class BackupFolder {
         Map<String, Message> byText = new LinkedHashMap<>();
         Stream.of(
                         Stream.ofNullable(metadata.header.damage()).map(Message::verbatim),
+                        metadata.unreadableSnapshots.values().stream(),
                         metadata.damage.stream().map(BackupMetadataReader.DamagedPath::message),
                         metadata.runs.stream().flatMap(run -> Stream.ofNullable(run.damage())),
                         timeline.damage().stream().map(Message::verbatim))
                 .flatMap(messages -> messages)
                 .forEach(message -> byText.putIfAbsent(message.toString(), message));
         return List.copyOf(byText.values());
+    }
+
+    /** The part of {@link #damage()} that says that a restore could not read a shard's latest snapshot, by the shard's number. */
+    public Map<Integer, Message> unreadableSnapshots() {
+        return metadata.unreadableSnapshots;
     }
 
     /** Whether a run is gone or has lost a file, so that appending to it makes no moment restorable. */

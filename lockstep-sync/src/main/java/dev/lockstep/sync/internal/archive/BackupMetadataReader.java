@@ -42,6 +42,8 @@ final class BackupMetadataReader {
     final List<MomentFile> namedMomentFiles = new ArrayList<>();
     /** The files that are missing or cannot be read to their end. A run with a readable index reports its own damage. */
     final List<DamagedPath> damage = new ArrayList<>();
+    /** A sentence for each {@link UnreadableSnapshot}, by the shard's number. No restore point depends on those. */
+    final Map<Integer, Message> unreadableSnapshots = new TreeMap<>();
     /** The files that the header requires and that are missing or too short. */
     final Map<String, BackupHeader.RequiredFile> missingRequiredFiles = new HashMap<>();
 
@@ -86,6 +88,10 @@ final class BackupMetadataReader {
                     listAndTrackIds(shard.getValue(), BackupRun.RUN_PREFIX).entrySet()) {
                 readRun((int) shard.getKey().number(), run.getKey(), run.getValue());
             }
+            new UnreadableSnapshot(shard.getValue())
+                    .describe()
+                    .ifPresent(message ->
+                            unreadableSnapshots.put((int) shard.getKey().number(), message));
         }
         if (periodicMomentFiles.isEmpty() && !namedMomentFiles.isEmpty()) {
             damage.add(new DamagedPath(

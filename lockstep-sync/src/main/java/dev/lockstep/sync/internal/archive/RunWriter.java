@@ -1,7 +1,9 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.failure.StreamStopsException;
 import dev.lockstep.sync.internal.file.DataFile;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
@@ -28,6 +30,7 @@ import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.IntFunction;
@@ -42,6 +45,8 @@ import org.jspecify.annotations.Nullable;
 public final class RunWriter implements AutoCloseable {
     /* After each fsync, the writer appends a marker: a comment line (EndMarker) with the replication offset and a checksum of the file so
      * far. After a crash, the open increment is valid up to its last marker.
+     *
+     * The parser of a restore reads each snapshot and each command first, so a run never has data that a restore cannot read.
      *
      * The run's index file lists the data files, with the size and checksums of each closed (finished) file. */
 
@@ -148,6 +153,7 @@ public final class RunWriter implements AutoCloseable {
      *
      * @param sessionId the file ID of this backup process
      * @param start the position of the snapshot, and the database that its stream has selected
+     * @throws UnreadableDataException if a restore could not read the snapshot
      */
     public static RunWriter create(
             Path folder, FileId sessionId, SnapshotBytes snapshot, StreamStart start, Instant now)
@@ -168,6 +174,7 @@ public final class RunWriter implements AutoCloseable {
                 }
                 to.force(true);
             }
+            new UnreadableSnapshot(Objects.requireNonNull(folder.getParent())).check(base.uncompressedPath());
             EndMarker end = new EndMarker(start.offset(), start.database(), now, size);
             String sha256 = HexFormat.of().formatHex(hash.digest());
             new RunIndex(
@@ -305,6 +312,12 @@ public final class RunWriter implements AutoCloseable {
         if (PrivateFiles.size(lastFile().uncompressedPath()) != incrementBytes && Files.exists(indexPath())) {
             throw new IOException("another program has truncated, extended or deleted "
                     + lastFile().uncompressedPath());
+        }
+        try {
+            CommandStream.checkFile(writeBuffer.array(), writeBuffer.writerIndex(), incrementBytes);
+        } catch (StreamStopsException e) {
+            throw new UnreadableDataException("Lockstep could not restore the writes that follow byte " + incrementBytes
+                    + " of " + lastFile().uncompressedPath() + ": found " + e.reason());
         }
         writeAndHash(out, writeBuffer.nioBuffer());
         writeBuffer.clear();

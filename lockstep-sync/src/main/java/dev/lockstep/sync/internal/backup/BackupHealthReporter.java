@@ -19,8 +19,8 @@ final class BackupHealthReporter {
     private final Consumer<String> warnings;
     private final Set<String> reportedDamage = new HashSet<>();
     private Instant gapsReportedUntil;
-    private boolean wasHealthy;
-    private boolean hasBeenHealthy;
+    private boolean wasSound;
+    private boolean hasBeenSound;
 
     /** The latest restorable time when the backup stopped being healthy. */
     private @Nullable Instant stalledAt;
@@ -38,12 +38,13 @@ final class BackupHealthReporter {
     void update(BackupFolder backup, @Nullable Instant latestRestorable, Instant snapshotPendingAt, Instant now) {
         boolean isHealthy = latestRestorable != null
                 && latestRestorable.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
-        if (isHealthy && !wasHealthy) {
+        boolean isSound = isHealthy && backup.unreadableSnapshots().isEmpty();
+        if (isSound && !wasSound) {
             events.accept(
-                    hasBeenHealthy
+                    hasBeenSound
                             ? "The backup is sound: restore points are being recorded again, as of " + latestRestorable
                             : "The backup is sound: its first restore point has been written");
-            hasBeenHealthy = true;
+            hasBeenSound = true;
         } else if (!isHealthy && stalledAt != null && !stalledAt.equals(latestRestorable)) {
             warnings.accept("The backup lags behind the source by more than " + MomentLimits.MAX_WRITE_DELAY.toSeconds()
                     + " s. Check the network to the source, the lag of its replicas, and the disk");
@@ -53,10 +54,12 @@ final class BackupHealthReporter {
             warnings.accept("The backup has had no complete restore point since "
                     + (latestRestorable != null ? latestRestorable : "it started"));
         }
-        wasHealthy = isHealthy;
+        wasSound = isSound;
         if (isHealthy || stalledAt == null) {
             stalledAt = isHealthy ? null : latestRestorable;
         }
+        // The recorders warn of those, and no restore point depends on them.
+        backup.unreadableSnapshots().values().forEach(message -> reportedDamage.add(message.toString()));
         for (String damage : backup.damage()) {
             if (reportedDamage.add(damage)) {
                 warnings.accept(damage + ". Restore points that depend on this data are unusable");

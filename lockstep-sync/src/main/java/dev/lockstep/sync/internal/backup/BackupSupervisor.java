@@ -107,6 +107,11 @@ public final class BackupSupervisor {
                     throw new SyncException(
                             "A backup thread failed with the error printed above. Restart the backup to resume it");
                 }
+                if (once && recorders.hasAnyUnreadableData()) {
+                    throw new SyncException(
+                            "The backup failed, because Lockstep could not restore what the source has sent."
+                                    + " The earlier restore points are kept. See the warning above for the cause");
+                }
                 if (once && warnings.havePersistedFor(STALL_TIMEOUT, clock.instant())) {
                     throw new SyncException(
                             "The backup failed: no new restore point was recorded for five minutes. See the earlier"

@@ -116,7 +116,9 @@ final class RecorderGroup {
         Instant now = context.clock().instant();
         // An unknown command may be a renamed command that no other server can replay. A new snapshot contains its
         // effect instead.
-        boolean needsRepair = isBroken || recording.current.hasUnknownCommand();
+        boolean needsRepair = isBroken
+                || recording.current.hasUnknownCommand()
+                || (run != null && backup.unreadableSnapshots().containsKey(recording.shardNumber));
         boolean isDue = recording.current.isSnapshotDue() || (needsRepair && now.isAfter(recording.nextRepairAt));
         if (next != null && (recording.current.isReplacedBy(next) || (isBroken && next.runFolder() != null))) {
             stopAndJoin(List.of(recording.current));
@@ -166,6 +168,13 @@ final class RecorderGroup {
     /** Whether an error has ended any recorder's thread. */
     boolean hasAnyDied() {
         return recordingsByShard.values().stream().flatMap(Recording::recorders).anyMatch(ShardRecorder::hasDied);
+    }
+
+    /** Whether any recorder has received data that a restore could not read. */
+    boolean hasAnyUnreadableData() {
+        return recordingsByShard.values().stream()
+                .flatMap(Recording::recorders)
+                .anyMatch(ShardRecorder::hasUnreadableData);
     }
 
     /** The runs that are being written. */

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.internal.archive.BackupArchive;
 import dev.lockstep.sync.internal.archive.RunWriter;
+import dev.lockstep.sync.internal.archive.UnreadableDataException;
 import dev.lockstep.sync.internal.command.CanonicalForm;
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.OpenImports;
@@ -91,6 +92,7 @@ final class ShardRecorder {
     private volatile boolean snapshotDue;
     private volatile boolean streaming;
     private volatile boolean hasUnknownCommand;
+    private volatile boolean hasUnreadableData;
     private final AtomicBoolean rotationRequested = new AtomicBoolean();
     /** The replication offset of the last snapshot that this recorder took; -1 if it has taken none. */
     private volatile long snapshotOffset = -1;
@@ -146,6 +148,11 @@ final class ShardRecorder {
         return hasUnknownCommand;
     }
 
+    /** Whether it has ever received data that a restore could not read. */
+    boolean hasUnreadableData() {
+        return hasUnreadableData;
+    }
+
     /** Makes the recorder close its current increment within a second. */
     void requestRotation() {
         rotationRequested.set(true);
@@ -192,6 +199,13 @@ final class ShardRecorder {
                     resuming = false;
                     warn("is taking a new snapshot, because a command does not fit in the heap. Increase the Java heap"
                             + " with -Xmx");
+                    Thread.sleep(snapshotBackoff.toMillis());
+                } catch (UnreadableDataException e) {
+                    // The same bytes would be sent again.
+                    runFolder = null;
+                    resuming = false;
+                    hasUnreadableData = true;
+                    warn("needs a new snapshot. " + e.getMessage());
                     Thread.sleep(snapshotBackoff.toMillis());
                 } catch (IOException | RetryLaterException | RuntimeException e) {
                     resuming = false; // on a full disk it can resume only after old runs are deleted

@@ -41,7 +41,7 @@ public final class CommandStream implements UnitSource {
     private boolean allowsAnnotations;
     private GrowthLimit growthLimit = (bytes, waitNanos) -> true;
 
-    private byte[] buffer = new byte[INITIAL_BUFFER_BYTES];
+    private byte[] buffer;
     /** The stream offset of the buffer's first byte. */
     private long bufferOffset;
 
@@ -75,6 +75,11 @@ public final class CommandStream implements UnitSource {
      * @param maxBulkBytes the maximum argument length: at least the source's {@code proto-max-bulk-len}
      */
     public CommandStream(StreamBytes source, long startOffset, int database, long maxBulkBytes) {
+        this(source, startOffset, database, maxBulkBytes, new byte[INITIAL_BUFFER_BYTES]);
+    }
+
+    private CommandStream(StreamBytes source, long startOffset, int database, long maxBulkBytes, byte[] buffer) {
+        this.buffer = buffer;
         this.source = source;
         this.bufferOffset = startOffset;
         this.database = database;
@@ -89,6 +94,24 @@ public final class CommandStream implements UnitSource {
         CommandStream stream = new CommandStream(file, startOffset, 0, MAX_UNIT_BYTES);
         stream.allowsAnnotations = true;
         return stream;
+    }
+
+    /**
+     * Parses the first bytes of an array as {@link #ofFile} would, but in place, and without building the units.
+     *
+     * @param startOffset the position of these bytes in their file
+     * @throws StreamStopsException unless they are whole units
+     */
+    public static void checkFile(byte[] data, int length, long startOffset) {
+        CommandStream stream = new CommandStream((offset, into, waitNanos) -> 0, startOffset, 0, MAX_UNIT_BYTES, data);
+        stream.allowsAnnotations = true;
+        stream.writeIndex = length;
+        while (stream.parseUnit()) {
+            stream.beginUnit();
+        }
+        if (stream.commandsStart < length) {
+            throw stream.malformed(length, "the end of the file", "the rest of a command or transaction");
+        }
     }
 
     /** From now on {@link #next} also returns null while the buffer may not grow. */
@@ -117,14 +140,8 @@ public final class CommandStream implements UnitSource {
     @Override
     public @Nullable ReplicationUnit next(long waitNanos) throws IOException, InterruptedException {
         while (true) {
-            while (readIndex < writeIndex) {
-                int before = readIndex;
-                if (advance()) {
-                    return takeUnit();
-                }
-                if (readIndex == before) {
-                    break;
-                }
+            if (parseUnit()) {
+                return takeUnit();
             }
             // More bytes are needed. If the current unit fills the whole buffer, the buffer must be allowed to grow
             // first.
@@ -144,6 +161,20 @@ public final class CommandStream implements UnitSource {
                 return controlsOnly ? takeControlUnit() : null;
             }
         }
+    }
+
+    /** Parses the bytes that have arrived, up to the end of the current unit; false if they end before it. */
+    private boolean parseUnit() {
+        while (readIndex < writeIndex) {
+            int before = readIndex;
+            if (advance()) {
+                return true;
+            }
+            if (readIndex == before) {
+                break;
+            }
+        }
+        return false;
     }
 
     /** Parses one step if its bytes have arrived; true if that completes a unit. */
@@ -342,11 +373,15 @@ public final class CommandStream implements UnitSource {
                 Arrays.copyOf(databases, parsed.length),
                 database,
                 inTransaction);
+        beginUnit();
+        return unit;
+    }
+
+    private void beginUnit() {
         commands.clear();
         inTransaction = false;
         unitStart = readIndex;
         commandsStart = readIndex;
-        return unit;
     }
 
     private ReplicationUnit takeControlUnit() {

@@ -34,7 +34,7 @@ public record ServerFiles(
         public static final long WHOLE = Long.MAX_VALUE;
     }
 
-    static ServerFiles ofFile(Path file) {
+    public static ServerFiles ofFile(Path file) {
         return new ServerFiles(file, List.of(new Part(file, Part.WHOLE, null)), null);
     }
 

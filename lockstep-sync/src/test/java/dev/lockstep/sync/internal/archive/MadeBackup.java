@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.archive;
 
-import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.command.UnitSource;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.file.VerifiedFile;
 import dev.lockstep.sync.internal.file.VerifiedServerData;
@@ -231,7 +231,7 @@ public final class MadeBackup implements AutoCloseable {
                 for (VerifiedFile file : data.files()) {
                     byte[] snapshot = file.file().readBytes(0, (int) file.snapshotEnd());
                     text.append(new String(snapshot, StandardCharsets.ISO_8859_1).replaceAll("(?s).*\1k.|[^ -~]", ""));
-                    CommandStream stream = file.commands();
+                    UnitSource stream = file.commands();
                     for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
                         for (int i = 0; i < unit.commandCount(); i++) {
                             text.append(' ')

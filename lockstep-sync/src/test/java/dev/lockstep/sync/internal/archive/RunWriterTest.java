@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.archive;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -10,7 +11,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** The check of a run's files before a new process continues it. */
+/** The checks of a run's data: before it is stored, and before a new process continues the run. */
 class RunWriterTest {
     @ParameterizedTest(name = "packed {0}, with CRC {1}")
     @CsvSource({"false, true", "true, true", "false, false"})
@@ -42,6 +43,19 @@ class RunWriterTest {
                     Files.write(file.actualPath(), intact);
                 }
             }
+        }
+    }
+
+    @Test
+    void aCommandThatARestoreCannotParseIsNotStored(@TempDir Path folder) throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
+            MadeBackup.Shard shard = made.shard(0).snapshot("a").write("SET", "key", "1");
+            long end = BackupFolder.open(folder).runs().get(0).end().offset();
+
+            assertThatThrownBy(() -> shard.write("EXEC"))
+                    .hasMessageContainingAll("could not restore", "EXEC or DISCARD without MULTI");
+
+            assertThat(BackupFolder.open(folder).runs().get(0).end().offset()).isEqualTo(end);
         }
     }
 

@@ -40,7 +40,7 @@ final class IncrementFuzz {
             FilePlanner cluster = planner(new TargetCapabilities(true, 1), 12, KeySelection.ALL);
             FilePlanner older = planner(new TargetCapabilities(false, 16), 9, SOME);
             VerifiedFile file = data.files().get(0);
-            CommandStream stream = file.commands();
+            UnitSource stream = file.commands();
             long commands = 0;
             for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
                 for (int i = 0; i < unit.commandCount(); i++) {
