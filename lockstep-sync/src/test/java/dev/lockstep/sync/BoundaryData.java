@@ -60,17 +60,11 @@ final class BoundaryData implements AutoCloseable {
                 .toList();
     }
 
-    /** Writes keys whose names have this prefix. */
-    void write(String prefix) {
+    /** Writes values at the limits of the servers' encodings, under names with this prefix. */
+    void writeEncodings(String prefix) {
         setPackedLimits(true);
         for (Type type : types) {
-            writeAround(prefix, type, AMBIGUOUS_LENGTHS[0], true);
-            writeAround(prefix, type, AMBIGUOUS_LENGTHS[0], false);
             writeAround(prefix, type, AMBIGUOUS_LENGTHS[1], random.nextInt(4) > 0);
-        }
-        for (int length : BUFFER_LENGTHS) {
-            // A value's framing takes some bytes of a buffer.
-            writeAround(prefix, anyType(), length - random.nextInt(32), random.nextBoolean());
         }
         for (boolean packed : new boolean[] {true, false}) {
             setPackedLimits(packed);
@@ -88,8 +82,22 @@ final class BoundaryData implements AutoCloseable {
         for (int count : LARGE_COUNTS) {
             writeMany(prefix, types.get(1 + random.nextInt(4)), count - 1 + random.nextInt(3));
         }
+        setPackedLimits(true);
         Type inPieces = random.nextBoolean() ? Type.STREAM : Type.LIST;
-        write(name(prefix, inPieces + " in pieces"), inPieces, elements(600, i -> bytes(AMBIGUOUS_LENGTHS[0], true)));
+        write(name(prefix, inPieces + " in pieces"), inPieces, elements(520, i -> bytes(AMBIGUOUS_LENGTHS[0], true)));
+    }
+
+    /** Writes values and names at the limits of Lockstep's buffers, and the listpacks that differ between releases. */
+    void writeBuffers(String prefix) {
+        setPackedLimits(true);
+        for (Type type : types) {
+            writeAround(prefix, type, AMBIGUOUS_LENGTHS[0], true);
+            writeAround(prefix, type, AMBIGUOUS_LENGTHS[0], false);
+        }
+        for (int length : BUFFER_LENGTHS) {
+            // A value's framing takes some bytes of a buffer.
+            writeAround(prefix, anyType(), length - random.nextInt(32), random.nextBoolean());
+        }
         writeLongNames(prefix);
     }
 
@@ -105,14 +113,20 @@ final class BoundaryData implements AutoCloseable {
                 });
     }
 
-    /** Has the server replicate a RESTORE of each key so far, and then a RENAME of some, which crosses slots in a cluster. */
+    /**
+     * Has the server replicate a RESTORE of some keys so far, and then a RENAME, which crosses slots in a cluster. Those with the shortest
+     * ambiguous entries are always among them.
+     */
     void restoreCopies(String prefix) {
         for (byte[] key : keys) {
-            byte[] copy = concat(prefix, key);
-            call("RESTORE", copy, "0", call("DUMP", key));
-            dumps++;
-            if (random.nextInt(8) == 0 || new String(key, ISO_8859_1).contains(" of " + AMBIGUOUS_LENGTHS[0])) {
-                call("RENAME", copy, concat("renamed:", copy));
+            String name = new String(key, ISO_8859_1);
+            if (random.nextInt(4) == 0 || name.contains(" of " + AMBIGUOUS_LENGTHS[0]) || name.contains("in pieces")) {
+                byte[] copy = concat(prefix, key);
+                call("RESTORE", copy, "0", call("DUMP", key));
+                dumps++;
+                if (random.nextBoolean()) {
+                    call("RENAME", copy, concat("renamed:", copy));
+                }
             }
         }
     }
@@ -154,7 +168,12 @@ final class BoundaryData implements AutoCloseable {
             case STREAM -> {
                 IntFunction<List<Object>> pairs = pairs(elements);
                 for (int i = 0; i < elements.size(); i++) {
-                    call("XADD", key, "1-" + (i + 1), pairs.apply(i).get(0), pairs.apply(i).get(1));
+                    call(
+                            "XADD",
+                            key,
+                            "1-" + (i + 1),
+                            pairs.apply(i).get(0),
+                            pairs.apply(i).get(1));
                 }
             }
         }

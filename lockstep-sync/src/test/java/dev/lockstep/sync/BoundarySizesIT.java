@@ -65,7 +65,8 @@ class BoundarySizesIT {
     @BeforeAll
     static void startTargets() {
         releases(LocalRedis::standalone).forEach(plan -> targets.add(plan.start()));
-        List<LocalRedis> clusters = releases(() -> LocalRedis.cluster().shards(3).replicas(0));
+        List<LocalRedis> clusters =
+                releases(() -> LocalRedis.cluster().shards(3).replicas(0));
         targets.add(clusters.get(clusters.size() - 1).start());
     }
 
@@ -78,9 +79,11 @@ class BoundarySizesIT {
     @ParameterizedTest
     @MethodSource("sources")
     void everyTargetGetsWhatTheSourceHas(int release) throws Exception {
-        try (LocalDeployment source = releases(LocalRedis::standalone).get(release).start();
+        try (LocalDeployment source =
+                        releases(LocalRedis::standalone).get(release).start();
                 BoundaryData data = new BoundaryData(source, SEED + release)) {
-            data.write("snapshot:");
+            data.writeEncodings("snapshot:");
+            data.writeBuffers("snapshot:");
             Path backupFolder = folder.resolve("backup");
             List<Sync> copies = new ArrayList<>();
             try (RunningBackup backup = new RunningBackup(RunningBackup.of(source, backupFolder), backupFolder)) {
@@ -89,13 +92,15 @@ class BoundarySizesIT {
                     copies.add(Copies.inStep(copy(source, target, Way.PSYNC), BOUND));
                 }
                 data.restoreCopies("restored:");
-                data.write("stream:");
+                data.writeBuffers("stream:");
                 source.primary().command("SET", LAST_KEY, "1");
                 backup.awaitMoment();
                 for (int i = 0; i < targets.size(); i++) {
                     awaitLastKey(copies.get(i), targets.get(i));
                 }
-                assertThat(source.primary().calls("dump")).as("no repair hides a fault").isEqualTo(data.dumps());
+                assertThat(source.primary().calls("dump"))
+                        .as("no repair hides a fault")
+                        .isEqualTo(data.dumps());
             } finally {
                 copies.forEach(Sync::close);
             }
@@ -153,7 +158,10 @@ class BoundarySizesIT {
         try {
             actual = read(target);
         } catch (RuntimeException e) {
-            throw new AssertionError(pair + ": the target cannot be read\n" + target.primaries().get(0).logTail(20), e);
+            throw new AssertionError(
+                    pair + ": the target cannot be read\n"
+                            + target.primaries().get(0).logTail(20),
+                    e);
         }
         if (!Releases.knows(source, "HPEXPIREAT") || !Releases.knows(target, "HPEXPIREAT")) {
             expected.replaceAll((key, digest) -> digest.withoutFieldExpiry());
@@ -188,16 +196,21 @@ class BoundarySizesIT {
         String type = (String) call(server, "TYPE", key);
         long content = switch (type) {
             case "string" -> hash(call(server, "GET", key));
-            case "list" -> hash(List.of(call(server, "LRANGE", key, "0", "-1"), call(server, "LRANGE", key, "-3", "-3")));
+            case "list" ->
+                hash(List.of(call(server, "LRANGE", key, "0", "-1"), call(server, "LRANGE", key, "-3", "-3")));
             case "set" -> hashUnordered(call(server, "SMEMBERS", key), 1);
             case "zset" -> hash(call(server, "ZREVRANGE", key, "0", "-1", "WITHSCORES"));
             case "hash" -> hashUnordered(call(server, "HGETALL", key), 2);
-            case "stream" -> hash(List.of(call(server, "XRANGE", key, "-", "+"), call(server, "XREVRANGE", key, "+", "-")));
+            case "stream" ->
+                hash(List.of(call(server, "XRANGE", key, "-", "+"), call(server, "XREVRANGE", key, "+", "-")));
             default -> throw new AssertionError("Cannot read a " + type);
         };
         Object fieldExpiry = type.equals("hash") ? call(server, "HPEXPIRETIME", key, "FIELDS", "1", "expiring") : null;
         return new Digest(
-                type, (Long) call(server, "PTTL", key) > 0, content, fieldExpiry instanceof List<?> times ? times.toString() : "");
+                type,
+                (Long) call(server, "PTTL", key) > 0,
+                content,
+                fieldExpiry instanceof List<?> times ? times.toString() : "");
     }
 
     private static Object call(RespSocket server, String command, byte[] key, String... arguments) {

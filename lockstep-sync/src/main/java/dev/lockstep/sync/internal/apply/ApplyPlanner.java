@@ -401,9 +401,7 @@ public final class ApplyPlanner {
             return adapter.convertPayload(payload);
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException(
-                    "The source's RESTORE of " + description + " cannot be replayed: "
-                            + e.getMessage(),
-                    e);
+                    "The source's RESTORE of " + description + " cannot be replayed: " + e.getMessage(), e);
         }
     }
 

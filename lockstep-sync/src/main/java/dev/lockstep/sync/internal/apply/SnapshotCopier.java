@@ -305,8 +305,7 @@ public final class SnapshotCopier {
         SnapshotWriter writer = writer(routing.nodeOf(slot));
         RawValue value = splitter.value();
         if (moduleProbe != null && moduleProbe.unprobedType(value) != null) {
-            SnapshotInspector.probeModuleType(
-                    splitter, conversion(), moduleProbe);
+            SnapshotInspector.probeModuleType(splitter, conversion(), moduleProbe);
         }
         // Not null if the value's type has field expiry times and these must be postponed, which requires re-encoding
         // the value.
@@ -321,10 +320,8 @@ public final class SnapshotCopier {
                         conversion(),
                         () -> writer.flushAndAwait(value.startPosition()));
         // A dry run checks the RESTORE, to which the pieces fall back.
-        boolean isSlow = sink == null
-                && value.mayBeSlowToRestore()
-                && conversion()
-                        .isSplittable();
+        boolean isSlow =
+                sink == null && value.mayBeSlowToRestore() && conversion().isSplittable();
         // Fast path: the target accepts the snapshot's bytes unchanged, in one command.
         if (provisional == null
                 && !isSlow
@@ -338,13 +335,7 @@ public final class SnapshotCopier {
                 byte[] name = SnapshotInspector.copyBytes(key);
                 boolean isPlainString =
                         expireAtMillis < 0 && value.decodeString(SnapshotWriter.MAX_MSET_VALUE_BYTES) != null;
-                sink.onSnapshotValue(
-                        slot,
-                        database,
-                        name,
-                        conversion(),
-                        expireAtMillis,
-                        /* needsPieces= */ false);
+                sink.onSnapshotValue(slot, database, name, conversion(), expireAtMillis, /* needsPieces= */ false);
                 sink.onWholeKeyWrite(slot, database, name, isPlainString, value.payloadLength());
             }
             return;

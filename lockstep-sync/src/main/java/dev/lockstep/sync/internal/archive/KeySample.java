@@ -23,6 +23,8 @@ import java.util.Set;
 final class KeySample {
 
     private static final int MAX_KEYS = 1_000;
+    /** Keys with longer names are not sampled, so that a sample needs little heap. */
+    private static final int MAX_NAME_BYTES = 16 << 10;
 
     /** These leave their key in existence. Any other write may have removed it. */
     private static final Set<String> CREATING_COMMANDS = Set.of(
@@ -115,7 +117,7 @@ final class KeySample {
     private void update(DatabaseKey key, boolean lives) {
         if (!lives) {
             keys.remove(key);
-        } else if (keys.size() < MAX_KEYS && !key.isMetadataKey()) {
+        } else if (keys.size() < MAX_KEYS && key.name().remaining() <= MAX_NAME_BYTES && !key.isMetadataKey()) {
             keys.add(DatabaseKey.of(key.database(), key.bytes()));
         }
     }

@@ -33,7 +33,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
     /* Gzip can be read only sequentially, and a large value is read several times. So each of those passes keeps its own cursor, which
      * later continues to the next large value. */
 
-    private static final int MAX_CURSORS = 8;
+    private static final int MAX_CURSORS = 12;
     private static final int CHUNK_BYTES = 64 << 10;
 
     private final Path path;

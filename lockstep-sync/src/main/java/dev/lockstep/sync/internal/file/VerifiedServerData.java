@@ -164,7 +164,8 @@ public final class VerifiedServerData implements AutoCloseable {
             } catch (ZipException e) {
                 recordDamage(part, intactEnd, "its gzip data is damaged (" + e.getMessage() + ")");
             }
-            files.add(new VerifiedFile(file, snapshotEnd, isSnapshotComplete && !hasEmbeddedCommand, replayEnd, intactEnd));
+            files.add(new VerifiedFile(
+                    file, snapshotEnd, isSnapshotComplete && !hasEmbeddedCommand, replayEnd, intactEnd));
         }
 
         private void readSnapshot() throws IOException, InterruptedException {

@@ -95,7 +95,7 @@ final class BacklenEdits {
         }
     }
 
-    /** Reads an entry's header, and returns its length without the backlen; -1 if it is no entry. {@link PackedCursor} has the encodings. */
+    /** Reads an entry's header, and returns its length without the backlen; -1 if it is invalid. {@link PackedCursor} has the layout. */
     private static long readEntryBytes(RdbWindow window) throws IOException, InterruptedException {
         int first = window.readUnsignedByte();
         return switch (first >>> 4) {

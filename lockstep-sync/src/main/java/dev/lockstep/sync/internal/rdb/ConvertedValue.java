@@ -75,9 +75,10 @@ public final class ConvertedValue {
                 ? BacklenEdits.of(value, target.backlenForm())
                 : new BacklenEdits(target.backlenForm());
         if (backlens.isUnsatisfiable()) {
-            throw new OperatorNeededException("the value has an element of a length that Redis 8.8 and 8.10 and Valkey 9.1"
-                    + " store differently than other releases, and only some primaries of the target run one of these."
-                    + " Finish the target's upgrade, or leave the key out with --exclude.");
+            throw new OperatorNeededException(
+                    "the value has an element of a length that Redis 8.8 and 8.10 and Valkey 9.1"
+                            + " store differently than other releases, and only some primaries of the target run one of these."
+                            + " Finish the target's upgrade, or leave the key out with --exclude.");
         }
         PayloadBody body = PayloadBody.of(value, encoding.targetType(), backlens.edits());
         List<Loss> refused = body.losses().stream()

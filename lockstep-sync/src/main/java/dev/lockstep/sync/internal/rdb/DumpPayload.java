@@ -66,7 +66,10 @@ public final class DumpPayload {
 
     private static boolean needsOtherBacklens(byte[] payload, RdbFormat target) {
         try {
-            return readInMemory(payload, () -> !BacklenEdits.of(parseValue(ByteBuffer.wrap(payload)), target.backlenForm()).isEmpty());
+            return readInMemory(
+                    payload,
+                    () -> !BacklenEdits.of(parseValue(ByteBuffer.wrap(payload)), target.backlenForm())
+                            .isEmpty());
         } catch (OperatorNeededException e) {
             return false; // the target may know a type that Lockstep cannot take apart
         }

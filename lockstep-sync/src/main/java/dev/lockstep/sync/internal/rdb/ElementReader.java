@@ -22,6 +22,7 @@ final class ElementReader {
 
     /** The kind of a list's node that is one element, and no listpack. */
     static final int PLAIN_NODE = 1;
+
     private static final int NAMES_IN_LISTPACK = 0;
 
     /** Receives the elements. */
@@ -109,8 +110,8 @@ final class ElementReader {
     }
 
     private OperatorNeededException noElements() {
-        return new OperatorNeededException("the value cannot be restored as is, and Lockstep cannot split " + value.type()
-                + " into elements. Leave the key out with --exclude.");
+        return new OperatorNeededException("the value cannot be restored as is, and Lockstep cannot split "
+                + value.type() + " into elements. Leave the key out with --exclude.");
     }
 
     /** Returns a reader that reads a count, and then runs {@code part} that many times. */

@@ -52,7 +52,9 @@ final class EmbeddedCommand {
             require(next >= '0' && next <= '9' && ++digits <= MAX_DIGITS, window);
             number = 10 * number + (next - '0');
         }
-        require(window.readUnsignedByte() == '\n' && digits > 0 && number >= min && number <= Integer.MAX_VALUE, window);
+        require(
+                window.readUnsignedByte() == '\n' && digits > 0 && number >= min && number <= Integer.MAX_VALUE,
+                window);
         return (int) number;
     }
 

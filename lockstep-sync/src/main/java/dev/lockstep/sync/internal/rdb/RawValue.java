@@ -116,7 +116,10 @@ public final class RawValue {
             throws IOException, InterruptedException, RetryLaterException {
         try {
             return ConvertedValue.of(
-                    new StoredValue(type, bytes(), length(), attributes, templates), target, allowedLosses, hasLongListpack);
+                    new StoredValue(type, bytes(), length(), attributes, templates),
+                    target,
+                    allowedLosses,
+                    hasLongListpack);
         } catch (RdbDamageException e) {
             throw e.withLocation(describePosition());
         }

@@ -57,6 +57,7 @@ public final class RdbSplitter {
             Math.min(1 << 30, Runtime.getRuntime().maxMemory() / HEAP_BYTES_PER_KEY_BYTE);
     /** How much is kept of a longer name, for filters and messages. */
     private static final int KEY_PREFIX_BYTES = 4 << 10;
+
     private static final int SHOWN_PREFIX_BYTES = 40;
     /** A longer name gets an array of its own, which is dropped afterwards. */
     private static final int MAX_BUFFERED_KEY_BYTES = 64 << 10;
@@ -186,7 +187,9 @@ public final class RdbSplitter {
                         return Item.KEY;
                     } else if (KeyAttributes.isAttributeOpcode(code, facts.format())) {
                         attributes = attributes.readNext(code, window, snapshot);
-                    } else if (code == COMMAND && allowsCommands && facts.format().supports(EmbeddedCommand.SINCE)) {
+                    } else if (code == COMMAND
+                            && allowsCommands
+                            && facts.format().supports(EmbeddedCommand.SINCE)) {
                         command = EmbeddedCommand.skip(window, snapshot);
                         return Item.COMMAND;
                     } else {
@@ -328,7 +331,7 @@ public final class RdbSplitter {
         try {
             splitter.next();
         } catch (OperatorNeededException e) {
-            // The auxiliary fields have been read. A key of an unknown type must not stop a backup.
+            // The auxiliary fields have been read. The pass that needs the keys reports this one.
         }
         return splitter.facts;
     }
@@ -357,8 +360,10 @@ public final class RdbSplitter {
         if (keyBytes <= MAX_KEY_BYTES) {
             return null;
         }
-        return "The key that begins with '" + KeyText.abbreviate(key.data(), key.from(), SHOWN_PREFIX_BYTES) + "' (database " + db
-                + ") has a name of " + keyBytes + " bytes. Lockstep's limit is an eighth of its Java heap, and at most 1 GB; now "
+        return "The key that begins with '" + KeyText.abbreviate(key.data(), key.from(), SHOWN_PREFIX_BYTES)
+                + "' (database " + db
+                + ") has a name of " + keyBytes
+                + " bytes. Lockstep's limit is an eighth of its Java heap, and at most 1 GB; now "
                 + MAX_KEY_BYTES + " bytes. Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx"
                 + ((HEAP_BYTES_PER_KEY_BYTE + 1) * keyBytes >> 20)
                 + "m";

@@ -34,7 +34,8 @@ public enum RdbType {
     STREAM_3(21, 11, Family.STREAM, "a Redis 7.2 stream"),
     HASH_2(22, 80, Family.HASH, "a Valkey hash with field TTLs"),
     HASH_METADATA_RC(22, 12, Family.HASH, "a hash with field TTLs of a Redis 7.4 release candidate"),
-    HASH_LISTPACK_EX_RC(23, 12, Family.HASH, "a listpack-encoded hash with field TTLs of a Redis 7.4 release candidate"),
+    HASH_LISTPACK_EX_RC(
+            23, 12, Family.HASH, "a listpack-encoded hash with field TTLs of a Redis 7.4 release candidate"),
     HASH_METADATA(24, 12, Family.HASH, "a hash with field TTLs"),
     HASH_LISTPACK_EX(25, 12, Family.HASH, "a listpack-encoded hash with field TTLs"),
     STREAM_4(26, 13, Family.STREAM, "a Redis 8.6 stream"),
@@ -161,7 +162,8 @@ public enum RdbType {
      */
     Set<Loss> losableParts() {
         return switch (this) {
-            case HASH_METADATA, HASH_LISTPACK_EX, HASH_METADATA_RC, HASH_LISTPACK_EX_RC, HASH_2 -> Set.of(Loss.FIELD_EXPIRY);
+            case HASH_METADATA, HASH_LISTPACK_EX, HASH_METADATA_RC, HASH_LISTPACK_EX_RC, HASH_2 ->
+                Set.of(Loss.FIELD_EXPIRY);
             case SET_METADATA, SET_LISTPACK_EX, SET_2 -> Set.of(Loss.MEMBER_EXPIRY);
             case STREAM_4 -> Set.of(Loss.DUPLICATE_IDS);
             case STREAM_5 -> Set.of(Loss.DUPLICATE_IDS, Loss.RELEASED_ENTRIES);

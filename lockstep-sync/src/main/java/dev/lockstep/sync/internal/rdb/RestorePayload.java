@@ -116,7 +116,8 @@ public final class RestorePayload {
         if (read < 1) {
             throw new OperatorNeededException(
                     "The snapshot file was truncated while it was being read: it ends at byte " + position
-                            + ", inside a value that extends to byte " + to + ". Make sure that no other program changes the file, and try again.");
+                            + ", inside a value that extends to byte " + to
+                            + ". Make sure that no other program changes the file, and try again.");
         }
         crc = Crc64.update(crc, filled.limit(filled.position() + read));
         out.writerIndex(out.writerIndex() + read);

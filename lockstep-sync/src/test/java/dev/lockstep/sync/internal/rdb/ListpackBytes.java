@@ -10,6 +10,13 @@ final class ListpackBytes {
 
     private final RdbBytes entries = new RdbBytes();
     private int count;
+    private boolean isNarrow;
+
+    /** Ends the following entries as Redis 8.8.0 does. */
+    ListpackBytes narrow() {
+        isNarrow = true;
+        return this;
+    }
 
     ListpackBytes text(String text) {
         byte[] bytes = text.getBytes(UTF_8);
@@ -49,7 +56,7 @@ final class ListpackBytes {
         int length = bytes.length;
         if (length <= 127) {
             entries.octets(length);
-        } else if (length < 16_383) {
+        } else if (length < 16_383 || (isNarrow && length == 16_383)) {
             entries.octets(length >> 7, length & 127 | 128);
         } else {
             entries.octets(length >> 14, length >> 7 & 127 | 128, length & 127 | 128);

@@ -52,6 +52,8 @@ final class RdbSamples {
             case ZSET_2 -> each(out, () -> element(out).eight(random.nextLong()));
             case HASH_2 -> each(out, () -> element(element(out)).eight(-1));
             case HASH_METADATA -> each(out.eight(1), () -> element(element(out.length(random.nextInt()))));
+            case HASH_METADATA_RC -> each(out, () -> element(element(out.length(random.nextInt()))));
+            case HASH_LISTPACK_EX_RC -> blob(out);
             case HASH_LISTPACK_EX -> blob(out.eight(random.nextLong()));
             case ARRAY -> each(out, () -> element(out.length(7).length(0)), 0);
             case HASH_TEMPLATE_LISTPACK -> blob(names(out));

@@ -458,8 +458,6 @@ class RdbSplitterTest {
     @ParameterizedTest
     @CsvSource({
         "REDIS0012, 99, type byte 99",
-        "REDIS0012, 22, a release candidate of Redis 7.4",
-        "REDIS0012, 23, a release candidate of Redis 7.4",
         "REDIS0012, 6, a release candidate of Redis 4.0",
         "REDIS0013, 28, unknown in snapshots of Redis 8.6",
         "VALKEY080, 23, unknown in snapshots of Valkey 9",
@@ -528,8 +526,8 @@ class RdbSplitterTest {
     }
 
     @ParameterizedTest
-    @ValueSource(longs = {WINDOW / 2 + 1, 1L << 31, Long.MAX_VALUE, -1})
-    void aKeyCannotBeLargerThanItsRoom(long length) {
+    @ValueSource(longs = {4 * WINDOW, 1L << 31, Long.MAX_VALUE, -1})
+    void aNameWhoseLengthLiesIsDamage(long length) {
         byte[] room = new byte[3 * WINDOW];
         byte[] raw = RdbBytes.of(REDIS).octets(0).length(length).raw(room).end();
         byte[] packed = RdbBytes.of(REDIS)
@@ -548,8 +546,7 @@ class RdbSplitterTest {
         for (byte[] snapshot : new byte[][] {raw, packed, unpacked}) {
             assertThatThrownBy(() -> walk(splitter(snapshot)))
                     .isInstanceOf(OperatorNeededException.class)
-                    .hasMessageMatching(
-                            ".*(string length|length or count|the key name).* at byte [0-9]+.*before the first key.*");
+                    .hasMessageContainingAll("truncated or corrupt", "before the first key");
         }
     }
 

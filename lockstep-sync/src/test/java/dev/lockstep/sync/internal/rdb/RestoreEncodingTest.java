@@ -61,13 +61,13 @@ class RestoreEncodingTest {
 
     @Test
     void theTypeByteMeansWhatItsFormSays() {
-        assertThat(RdbType.of(22, new RdbFormat(12))).isNull();
+        assertThat(RdbType.of(22, new RdbFormat(12))).isEqualTo(RdbType.HASH_METADATA_RC);
         assertThat(RdbType.of(22, new RdbFormat(80))).isEqualTo(RdbType.HASH_2);
         assertThat(RdbType.of(24, new RdbFormat(80))).isNull();
         assertThat(RdbType.of(24, new RdbFormat(82))).isEqualTo(RdbType.SET_2);
         assertThat(RdbType.of(24, new RdbFormat(17))).isEqualTo(RdbType.HASH_METADATA);
         assertThat(RdbType.of(6, new RdbFormat(12))).isNull();
-        assertThat(RdbType.of(23, new RdbFormat(12))).isNull();
+        assertThat(RdbType.of(23, new RdbFormat(12))).isEqualTo(RdbType.HASH_LISTPACK_EX_RC);
         assertThat(RdbType.of(99, new RdbFormat(12))).isNull();
     }
 
