@@ -36,7 +36,7 @@ public final class KeyText {
      * it among the keys with that prefix.
      */
     public static String abbreviate(byte[] key) {
-        String name = new String(key, 0, Math.min(key.length, MAX_SHOWN_BYTES), StandardCharsets.UTF_8);
+        String name = beginningOf(key);
         String shown = KeyNames.shortenUnlessPlain(name);
         return shown.equals(name)
                 ? quotable(key, 0, key.length)
@@ -46,6 +46,15 @@ public final class KeyText {
     /** The same for a key within an array. */
     public static String abbreviate(byte[] data, int from, int length) {
         return abbreviate(Arrays.copyOfRange(data, from, from + length));
+    }
+
+    /** For a key of which only the beginning is known, and so no SHA-1. */
+    public static String abbreviatePrefix(byte[] prefix) {
+        return excerpt(KeyNames.shortenUnlessPlain(beginningOf(prefix)).getBytes(StandardCharsets.UTF_8));
+    }
+
+    private static String beginningOf(byte[] key) {
+        return new String(key, 0, Math.min(key.length, MAX_SHOWN_BYTES), StandardCharsets.UTF_8);
     }
 
     private static String fingerprint(byte[] key) {

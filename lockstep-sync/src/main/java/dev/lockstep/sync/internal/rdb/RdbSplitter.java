@@ -58,7 +58,6 @@ public final class RdbSplitter {
     /** How much is kept of a longer name, for filters and messages. */
     private static final int KEY_PREFIX_BYTES = 4 << 10;
 
-    private static final int SHOWN_PREFIX_BYTES = 40;
     /** A longer name gets an array of its own, which is dropped afterwards. */
     private static final int MAX_BUFFERED_KEY_BYTES = 64 << 10;
 
@@ -360,7 +359,7 @@ public final class RdbSplitter {
         if (keyBytes <= MAX_KEY_BYTES) {
             return null;
         }
-        return "The key that begins with '" + KeyText.abbreviate(key.data(), key.from(), SHOWN_PREFIX_BYTES)
+        return "The key that begins with '" + KeyText.abbreviatePrefix(key.copy())
                 + "' (database " + db
                 + ") has a name of " + keyBytes
                 + " bytes. Lockstep's limit is an eighth of its Java heap, and at most 1 GB; now "
