@@ -4,10 +4,14 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.promotion.PromotionRun;
 import dev.lockstep.sync.internal.promotion.PromotionRun.Options;
+import dev.lockstep.sync.internal.psync.SpoolDrain;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
+import java.nio.file.Path;
+import java.util.List;
 import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * Ends a copy whose source is gone, so that the application can use the target. Immutable; every setter returns a new object.
@@ -33,7 +37,7 @@ public final class Promotion {
     /** Creates the promotion of a copy's target. */
     public static Promotion of(Deployment target) {
         CutOverOrder.requireNoDatabase(target);
-        return new Promotion(target, new Options(MetadataKeys.UNNAMED, false, false, false));
+        return new Promotion(target, new Options(MetadataKeys.UNNAMED, false, false, false, List.of()));
     }
 
     /** Chooses one of the copies that share the target by its {@link SyncSettings#copyName}. */
@@ -48,19 +52,31 @@ public final class Promotion {
 
     private Promotion with(MetadataKeys keys, boolean dryRun) {
         return new Promotion(
-                target, new Options(keys, dryRun, options.acceptsIncomplete(), options.ignoresLiveSource()));
+                target, new Options(keys, dryRun, options.acceptsIncomplete(), options.ignoresLiveSource(), options.spools()));
     }
 
     /** Promotes a target that has no complete copy, or whose running copy cannot apply its spool. Off if not set. */
     public Promotion acceptIncomplete(boolean accept) {
         return new Promotion(
-                target, new Options(options.keys(), options.isDryRun(), accept, options.ignoresLiveSource()));
+                target, new Options(options.keys(), options.isDryRun(), accept, options.ignoresLiveSource(), options.spools()));
     }
 
     /** Promotes the target even if a running copy still reaches the source, or does not say whether it does. Off if not set. */
     public Promotion ignoreLiveSource(boolean ignore) {
         return new Promotion(
-                target, new Options(options.keys(), options.isDryRun(), options.acceptsIncomplete(), ignore));
+                target, new Options(options.keys(), options.isDryRun(), options.acceptsIncomplete(), ignore, options.spools()));
+    }
+
+    /**
+     * Adds the {@linkplain SyncSettings#spool spool directory} of a copy that has died or was stopped. The writes that are buffered there
+     * are applied first. Each member of a copy may have its own.
+     */
+    public Promotion spool(Path directory) {
+        List<Path> spools = Stream.concat(options.spools().stream(), Stream.of(directory)).toList();
+        return new Promotion(
+                target,
+                new Options(
+                        options.keys(), options.isDryRun(), options.acceptsIncomplete(), options.ignoresLiveSource(), spools));
     }
 
     /**
@@ -74,7 +90,7 @@ public final class Promotion {
     public PromotionResult run(Consumer<String> progress) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess access = ServerAccess.open(target, threads, "lockstep-target")) {
-            return new PromotionRun(access, options, progress, System::nanoTime, System::currentTimeMillis).run();
+            return new PromotionRun(access, options, () -> new SpoolDrain(options.spools(), System::nanoTime, System::currentTimeMillis), progress, System::nanoTime, System::currentTimeMillis).run();
         } catch (OperatorNeededException e) {
             throw e.toApiException();
         }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param promotedAt the time of the target's cut-over mark; null if the application must not use the target yet
  * @param shards what the target has of the source. A key-by-key copy has one entry for each of its processes
  * @param keysAwaitingRepair how many keys the copy was going to read again. They may be missing or incomplete
- * @param unappliedBytes how much a running copy has received, but not applied
+ * @param unappliedBytes how much the copy has received, but not applied, as far as a running process or a given spool shows
  * @param refusals what stands in the way of the promotion, each with the option that overrides it
  */
 public record PromotionResult(

@@ -10,8 +10,10 @@ import dev.lockstep.sync.CutOverOrder;
 import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.sync.Promotion;
 import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -126,6 +128,14 @@ public final class CutOverCommand implements Callable<Integer> {
             order = 13)
     private boolean ignoreLiveSource;
 
+    @Option(
+            names = "--spool",
+            paramLabel = "DIR",
+            description = "With --source-lost, the --spool of a sync that is no longer running. The writes buffered there are"
+                    + " applied first. Repeat it for members with directories of their own.",
+            order = 14)
+    private List<Path> spools = new ArrayList<>();
+
     @Mixin
     private final CommonOptions common = CommonOptions.withJson(
             30,
@@ -142,7 +152,7 @@ public final class CutOverCommand implements Callable<Integer> {
             return promote(output);
         }
         common.rejectOptionsRequiring(
-                List.of("--dry-run", "--accept-incomplete", "--ignore-live-source"), "--source-lost");
+                List.of("--dry-run", "--accept-incomplete", "--ignore-live-source", "--spool"), "--source-lost");
         CutOverOrder request = common.validate(this::buildRequest).listener(new CutOverListener() {
             @Override
             public void step(String line) {
@@ -169,11 +179,7 @@ public final class CutOverCommand implements Callable<Integer> {
         common.rejectOptions(
                 List.of("--leave-source-open", "--hold", "--no-pause", "--quiet-for", "--compare-paused"),
                 "--source-lost");
-        Promotion promotion = common.validate(
-                () -> (copyName == null ? Promotion.of(to) : Promotion.of(to).copyName(copyName))
-                        .dryRun(dryRun)
-                        .acceptIncomplete(acceptIncomplete)
-                        .ignoreLiveSource(ignoreLiveSource));
+        Promotion promotion = common.validate(this::buildPromotion);
         Callable<ExitCode> task = () -> {
             PromotionFacts facts = PromotionFacts.of(to, promotion.run(output::progress));
             output.result(facts, stdout -> facts.print(stdout, checkpointKey(), Instant.now()));
@@ -202,6 +208,15 @@ public final class CutOverCommand implements Callable<Integer> {
                         ? ". To fix the differences, make sure that nothing else writes to the target. Then force a new"
                                 + " full copy by running DEL '" + checkpointKey() + "' on the target"
                         : "");
+    }
+
+    private Promotion buildPromotion() {
+        Promotion promotion =
+                Promotion.of(to).dryRun(dryRun).acceptIncomplete(acceptIncomplete).ignoreLiveSource(ignoreLiveSource);
+        for (Path directory : spools) {
+            promotion = promotion.spool(directory);
+        }
+        return copyName == null ? promotion : promotion.copyName(copyName);
     }
 
     private CutOverOrder buildRequest() {

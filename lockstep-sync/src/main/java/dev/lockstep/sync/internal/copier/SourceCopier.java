@@ -11,7 +11,8 @@ public interface SourceCopier extends AutoCloseable {
     /**
      * What has been received and is not applied yet.
      *
-     * @param isDrained whether reception is suspended, and the target and its replicas have all that the spool held
+     * @param isDrained whether reception is suspended, and the target and its replicas have all of the spool that can be applied
+     *     without the source
      * @param isAdvancing whether the copy has just got further than ever before
      * @param bytes of the snapshot and the replication stream
      * @param receivedCounter changes while the stream arrives

@@ -68,8 +68,7 @@ final class CopyProcesses implements AutoCloseable {
      * @param hasTargetFailed whether the target has just had an outage, after which a process needs time to reconnect
      */
     boolean inspect(boolean hasTargetFailed) throws RetryLaterException, InterruptedException {
-        int processCount = Math.max(1, members.size() - 1); // the members, or else the single process
-        poll(DrainRequest.INSPECT, processCount, hasTargetFailed ? STALL_TIMEOUT : LEASE_RECOVERY_TIME);
+        poll(DrainRequest.INSPECT, processCount(), hasTargetFailed ? STALL_TIMEOUT : LEASE_RECOVERY_TIME);
         long startNanos = nanoClock.getAsLong();
         progress.accept(
                 !isAnyRunning()
@@ -174,6 +173,15 @@ final class CopyProcesses implements AutoCloseable {
 
     private boolean isAnyRunning() {
         return !statuses.isEmpty() || !silentProcesses.isEmpty();
+    }
+
+    /** Whether every process of the copy is running, and applies its own spool. */
+    boolean areAllAnswering() {
+        return statuses.size() >= processCount();
+    }
+
+    private int processCount() {
+        return Math.max(1, members.size() - 1); // the members, or else the single process
     }
 
     /** A server of the source that answers a process; null if there is none. */

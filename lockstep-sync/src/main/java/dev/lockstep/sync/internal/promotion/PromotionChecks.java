@@ -61,7 +61,7 @@ final class PromotionChecks {
     }
 
     static List<String> refuseUnappliedSpool(CopyProcesses processes) {
-        return processes.backlog().bytes() == 0
+        return processes.backlog().isDrained() || processes.backlog().bytes() == 0
                 ? List.of()
                 : List.of("Sync is making no progress applying the writes buffered in its spool directory: "
                         + processes.describeBacklog()

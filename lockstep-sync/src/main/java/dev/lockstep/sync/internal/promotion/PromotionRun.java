@@ -5,6 +5,7 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.copier.SpoolReplay;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
@@ -29,6 +30,7 @@ import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -37,6 +39,7 @@ import java.util.Locale;
 import java.util.TreeSet;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** Promotes the target of a copy without the source: drains and fences the copy, marks the target, and restores its expiry times. */
@@ -53,12 +56,17 @@ public final class PromotionRun {
     /** A later run is hardly a retry. The application may have gone back to the source, which the target does not show. */
     private static final Duration REPEAT_WINDOW = Duration.ofHours(1);
 
-    /** @param keys identifies the copy */
-    public record Options(MetadataKeys keys, boolean isDryRun, boolean acceptsIncomplete, boolean ignoresLiveSource) {}
+    /**
+     * @param keys identifies the copy
+     * @param spools the spool directories of processes that have died
+     */
+    public record Options(
+            MetadataKeys keys, boolean isDryRun, boolean acceptsIncomplete, boolean ignoresLiveSource, List<Path> spools) {}
 
     private final ServerAccess target;
     private final Options options;
     private final MetadataKeys keys;
+    private final Supplier<SpoolReplay> newSpoolReplay;
     private final Consumer<String> progress;
     private final LongSupplier nanoClock;
     private final LongSupplier wallClockMillis;
@@ -66,12 +74,14 @@ public final class PromotionRun {
     public PromotionRun(
             ServerAccess target,
             Options options,
+            Supplier<SpoolReplay> newSpoolReplay,
             Consumer<String> progress,
             LongSupplier nanoClock,
             LongSupplier wallClockMillis) {
         this.target = target;
         this.options = options;
         this.keys = options.keys();
+        this.newSpoolReplay = newSpoolReplay;
         this.progress = progress;
         this.nanoClock = nanoClock;
         this.wallClockMillis = wallClockMillis;
@@ -114,39 +124,44 @@ public final class PromotionRun {
         CopyRecord copy = store.readCopyRecord();
         KeySelection selection = CopyRecord.parseSelection(copy.selection());
         String source = describeSource(copy, new CopyMetadata(store).read(CopyMetadata.Field.SOURCE));
-        try (CopyProcesses processes = new CopyProcesses(store.connection(), keys, nanoClock, progress)) {
-            List<String> refusals = checkAndDrain(primaries, processes, hasTargetFailed);
+        try (CopyProcesses processes = new CopyProcesses(store.connection(), keys, nanoClock, progress);
+                DeadSpools spools = new DeadSpools(options.spools(), newSpoolReplay.get())) {
+            List<String> refusals = checkAndDrain(primaries, processes, spools, hasTargetFailed);
             StandbyState state = inspect(primaries);
             Instant promotedAt = null;
-            if (refusals.isEmpty() && !options.isDryRun() && !isRefused(state)) {
+            if (refusals.isEmpty() && !options.isDryRun() && (!isRefused(state) || spools.hasSpools())) {
                 CopyContext context = newContext(selection, true);
-                try (LeaseKeeper lease = LeaseKeeper.start(context);
-                        TargetNodes writer = context.connect()) { // fences all processes of the copy
-                    state = inspect(writer);
-                    if (!isRefused(state)) {
-                        promotedAt = commit(writer.recordsConnection(), context, source, state);
-                        finish(writer, context, lease, state);
+                try (LeaseKeeper lease = LeaseKeeper.start(context)) {
+                    refusals.addAll(spools.apply(context, store.connection(), options.acceptsIncomplete(), progress));
+                    try (TargetNodes writer = context.connect()) { // fences all processes of the copy
+                        state = inspect(writer);
+                        if (refusals.isEmpty() && !isRefused(state)) {
+                            promotedAt = commit(writer.recordsConnection(), context, source, state);
+                            finish(writer, context, lease, state);
+                        }
                     }
                 }
             }
             if (promotedAt == null && isRefused(state)) {
                 refusals.add(PromotionChecks.refuseIncomplete(options.isDryRun()
                         && refusals.isEmpty()
-                        && processes.backlog().isAdvancing()));
+                        && (processes.backlog().isAdvancing() || spools.hasSpools())));
             }
+            List<String> warnings = PromotionChecks.warnings(target, primaries, selection);
+            warnings.addAll(spools.warnings());
             return new PromotionResult(
                     source,
                     promotedAt,
                     state.shards(),
                     countSuspectKeys(store.connection()),
-                    processes.unappliedBytes(),
+                    processes.unappliedBytes() + spools.unappliedBytes(),
                     refusals,
-                    PromotionChecks.warnings(target, primaries, selection));
+                    warnings);
         }
     }
 
     /** Has the running processes apply their spools, unless something stands in the way. Returns the refusals. */
-    private List<String> checkAndDrain(TargetNodes primaries, CopyProcesses processes, boolean hasTargetFailed)
+    private List<String> checkAndDrain(TargetNodes primaries, CopyProcesses processes, DeadSpools spools, boolean hasTargetFailed)
             throws RetryLaterException, InterruptedException {
         List<String> refusals = new ArrayList<>(PromotionChecks.refuseUnwritableServers(primaries));
         if (!refusals.isEmpty()) {
@@ -162,10 +177,15 @@ public final class PromotionRun {
             refusals.add("Cannot promote the target: its full copy is incomplete, and the source is"
                     + " still reachable. Wait for sync to finish the full copy");
         }
+        if (refusals.isEmpty() && !options.isDryRun()) {
+            processes.drain();
+        }
+        if (refusals.isEmpty()) { // only now, since a process may die in its drain
+            refusals.addAll(spools.open(new TargetStore(primaries).readCopyRecord(), processes));
+        }
         if (!refusals.isEmpty() || options.isDryRun()) {
             return refusals;
         }
-        processes.drain();
         refusals.addAll(PromotionChecks.refuseUnwritableServers(primaries));
         if (refusals.isEmpty() && !options.ignoresLiveSource()) {
             refusals.addAll(PromotionChecks.refuseSilentProcesses(processes));

@@ -81,7 +81,10 @@ record StandbyState(List<Shard> shards, Pending pending) {
             } catch (DivergenceException e) {
                 problem = String.valueOf(e.getMessage());
             }
-            shards.add(new Shard(SlotRange.of(slots), isTimeValid ? metadata.readSyncedTime() : null, problem));
+            // The keys of a shard that holds no slot yet are in the target from their former shards, whose times allow for it.
+            if (!slots.isEmpty()) {
+                shards.add(new Shard(SlotRange.of(slots), isTimeValid ? metadata.readSyncedTime() : null, problem));
+            }
             uncovered.andNot(slots);
             isLive &= problem.isEmpty() && held.phase() == Phase.LIVE;
         }

@@ -21,7 +21,7 @@ final class AtomicMigrationFilter {
      * commands that create each key, and then repeats A's writes. The target needs none of these: at the end marker it has the same data
      * from A's stream, so B's copy only takes the slots over. A's copy skips the removal of the moved keys. */
 
-    private static final RespCommand NO_OP = RespCommand.of("PING");
+    static final RespCommand NO_OP = RespCommand.of("PING");
 
     private final Generation generation;
     private final SlotCoverage coverage;
@@ -67,6 +67,10 @@ final class AtomicMigrationFilter {
     void checkVersion() {
         hasUnmarkedCleanups =
                 hasUnmarkedCleanups || nodes.hasVersion(version -> version.isValkey() && version.atLeast(9, 0));
+    }
+
+    boolean hasUnmarkedCleanups() {
+        return hasUnmarkedCleanups;
     }
 
     /** Whether the caller must apply all earlier units before it passes this one to {@link #filter}. */

@@ -13,6 +13,7 @@ import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.internal.FileText;
 import java.io.IOException;
+import java.util.BitSet;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -28,6 +29,7 @@ final class ImportLog {
 
     private final Map<String, ImportedKeys> running = new HashMap<>();
     private final Map<String, Completed> completed = new LinkedHashMap<>();
+    private final BitSet restoredSlots = new BitSet();
     private @Nullable Generation generation;
     private boolean awaitsSnapshot;
     private long offset = -1;
@@ -76,6 +78,7 @@ final class ImportLog {
         offset = -1;
         running.clear();
         completed.clear();
+        restoredSlots.clear();
     }
 
     /** Ignores a unit that it has seen. */
@@ -88,6 +91,9 @@ final class ImportLog {
         for (int i = 0; i < unit.commandCount(); i++) {
             SlotMigrationEvent event = SlotMigrationEvent.of(unit.command(i));
             if (event == null) {
+                if (unit.command(i).argEquals(0, "RESTORE-ASKING")) {
+                    restoredSlots.set(unit.command(i).slot(1));
+                }
                 for (ImportedKeys keys : running.values()) {
                     keys.apply(unit.database(i), unit.command(i));
                 }
@@ -132,19 +138,9 @@ final class ImportLog {
         }
     }
 
-    /** Whether the spool, read to its end, has an import of this slot that has not been taken over. */
-    boolean hasImportOf(int slot) throws RetryLaterException, InterruptedException {
-        Generation origin;
-        synchronized (this) {
-            origin = generation;
-        }
-        if (origin != null) {
-            readAhead(new Position(origin.replicationId(), origin.endOffset()));
-        }
-        synchronized (this) {
-            return completedImportOf(slot) != null
-                    || running.values().stream().anyMatch(keys -> keys.slots().get(slot));
-        }
+    /** The slots into which MIGRATE has brought keys since the log was opened, as a new set. */
+    synchronized BitSet restoredSlots() {
+        return (BitSet) restoredSlots.clone();
     }
 
     synchronized long offset() {

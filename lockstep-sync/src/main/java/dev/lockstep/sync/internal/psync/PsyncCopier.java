@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.source.AbandonmentWatcher;
+import dev.lockstep.sync.internal.source.PrimaryPolls;
 import dev.lockstep.sync.internal.source.PsyncSourceFactory;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
@@ -122,7 +123,11 @@ public final class PsyncCopier implements SourceCopier {
     }
 
     private Path spoolOf(int number) {
-        return spoolRoot.resolve("shard-" + number);
+        return spoolRoot.resolve(spoolName(number));
+    }
+
+    static String spoolName(int shardNumber) {
+        return "shard-" + shardNumber;
     }
 
     private void startShards(ShardNumbers numbers) {
@@ -157,7 +162,7 @@ public final class PsyncCopier implements SourceCopier {
         maxShardNumber = Math.max(maxShardNumber, number);
         Spool spool = Spool.open(spoolOf(number), SpoolLimits.of(context.options().maxSpoolBytes));
         ShardReceiver receiver = new ShardReceiver(
-                spool, psync.pollPrimary(shard.name()), listener -> psync.create(shard.name(), spool, listener));
+                spool, psync.pollPrimary(shard.name(), PrimaryPolls.empty(context::nowNanos), spool), listener -> psync.create(shard.name(), spool, listener));
         ShardCopy copy = new ShardCopy(
                 number,
                 shard.name(),
@@ -290,11 +295,7 @@ public final class PsyncCopier implements SourceCopier {
     /** Stops all shards' copies after the transactions in flight. */
     void stopAll() {
         CopyThread.stopAll(shardCopies, context.timeout());
-        boolean interrupted = Thread.interrupted(); // the spools' file channels refuse an interrupted thread
-        shardCopies.forEach(ShardCopy::release);
-        if (interrupted) {
-            Thread.currentThread().interrupt();
-        }
+        ShardCopy.releaseAll(shardCopies);
     }
 
     @Override

@@ -81,7 +81,10 @@ final class ShardCopy extends CopyThread {
     private final DatabaseMixing targetMixing = new DatabaseMixing();
     private int consecutiveDivergences;
     private volatile Message stallReason = Message.EMPTY;
-    private volatile boolean isDrained;
+    private volatile boolean hasFollowedStream;
+
+    /** What a promotion's drain has left of the spool; -1 until it is drained. */
+    private volatile long bytesAfterDrain = -1;
 
     private final StreamFollower.Owner followerOwner = new StreamFollower.Owner() {
         @Override
@@ -100,8 +103,8 @@ final class ShardCopy extends CopyThread {
         }
 
         @Override
-        public void setDrained(boolean drained) {
-            isDrained = drained;
+        public void setDrained(long remainingBytes) {
+            bytesAfterDrain = remainingBytes;
         }
 
         @Override
@@ -138,6 +141,9 @@ final class ShardCopy extends CopyThread {
         this.context = context;
         this.barrier = barrier;
         this.coverage = coverage;
+        if (coverage != null) {
+            coverage.setReceiver(shardNumber, receiver);
+        }
         this.suspectKeys = new SuspectKeys(
                 context.selection(), () -> context.memory().bytesPerShard(MemoryBudget.Use.SUSPECT_KEYS));
 
@@ -194,13 +200,15 @@ final class ShardCopy extends CopyThread {
 
     SourceCopier.Backlog backlog() {
         Generation generation = receiver.activeGeneration();
-        if (generation == null) {
-            return new SourceCopier.Backlog(false, false, 0, 0);
+        // A new shard's snapshot needs the source. The target has its keys from their former shards.
+        boolean isLeftOut = receiver.isSuspended() && ownedSlots().isEmpty() && !hasFollowedStream;
+        if (generation == null || isLeftOut) {
+            return new SourceCopier.Backlog(isLeftOut, false, 0, 0);
         }
-        boolean drained = isDrained && receiver.isSuspended();
+        long remainingBytes = bytesAfterDrain;
+        boolean drained = remainingBytes >= 0 && receiver.isSuspended();
         long endOffset = generation.endOffset();
-        // A drained spool may still end with a part of a command, which can never be applied.
-        long bytes = drained ? 0 : progress.unappliedBytes(generation.origin().offset(), endOffset);
+        long bytes = drained ? remainingBytes : progress.unappliedBytes(generation.origin().offset(), endOffset);
         return new SourceCopier.Backlog(drained, progress.isAdvancing(), bytes, endOffset);
     }
 
@@ -213,6 +221,14 @@ final class ShardCopy extends CopyThread {
     /** Frees the spool, once the thread has ended. */
     void release() {
         receiver.close();
+    }
+
+    static void releaseAll(List<ShardCopy> copies) {
+        boolean interrupted = Thread.interrupted(); // the spools' file channels refuse an interrupted thread
+        copies.forEach(ShardCopy::release);
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     @Override
@@ -285,7 +301,7 @@ final class ShardCopy extends CopyThread {
             throw CopySession.unusableSpool(shard, e);
         } finally {
             forbidInterrupt();
-            isDrained = false;
+            bytesAfterDrain = -1;
             if (coverage != null) {
                 // Until the next session, other shards must assume that the applied offset is unknown (-1), and that
                 // this shard's keys may have postponed expiry times (true).
@@ -391,12 +407,13 @@ final class ShardCopy extends CopyThread {
                 if (migrations == null || takeover != null) {
                     fullCopy.run(recordWriter, migrations == null ? null : ownedSlots(), ownedSlots());
                 } else {
-                    SlotView slots = prepareNewShard(generation, migrations);
-                    fullCopy.run(recordWriter, slots.ownedOrImporting(), slots.owned());
-                    migrations.takeover().checkSlotsKept(slots.ownedOrImporting());
+                    SlotMigrationCoordinator.SnapshotSlots slots = migrations.prepareNewShard();
+                    fullCopy.run(recordWriter, slots.copied(), slots.replaced());
+                    migrations.takeover().checkSlotsKept(slots.copied());
                 }
             }
             forbidInterrupt();
+            hasFollowedStream = true;
             new StreamFollower(session, recordWriter, generation, migrations, followerOwner)
                     .run(
                             suspectKeys,
@@ -420,18 +437,6 @@ final class ShardCopy extends CopyThread {
         } finally {
             barrierWaitReason = Message.EMPTY;
         }
-    }
-
-    /** Waits until the snapshot of a new shard may be copied, and returns the shard's slots. */
-    private SlotView prepareNewShard(Generation generation, SlotMigrationCoordinator migrations)
-            throws RetryLaterException, InterruptedException {
-        SlotView slots = migrations.takeover().awaitOtherShards();
-        if (migrations.takeover().hasImportedSinceSnapshot()) {
-            Message reason = Message.of("sync.slots.imported-since-snapshot");
-            receiver.abandon(generation, reason.toString());
-            throw new RetryLaterException(reason);
-        }
-        return slots;
     }
 
     /** The slots whose writes this shard's stream currently carries; all slots if the source is not a cluster. */

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.source.PrimaryPoller;
+import dev.lockstep.sync.internal.source.PrimaryPolls;
 import dev.lockstep.sync.internal.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceListener;
@@ -60,6 +61,19 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
 
     PrimaryTimeline timeline() {
         return poller.timeline();
+    }
+
+    PrimaryPolls polls() {
+        return poller.polls();
+    }
+
+    void pollSoon() {
+        poller.pollSoon();
+    }
+
+    /** How long {@link #pollSoon} may wait. */
+    long pollIntervalMillis() {
+        return poller.extraIntervalMillis();
     }
 
     /** The generation from which the copy resumes, and how. */
@@ -169,6 +183,12 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             throw new RetryLaterException(
                     snapshotError.isEmpty() ? Message.of("sync.psync.full-resync") : snapshotError);
         }
+    }
+
+    /** The generation that the spool continues; null if there is none. */
+    @Nullable
+    Generation currentGeneration() {
+        return spool.current();
     }
 
     boolean isCurrent(Generation generation) {

@@ -2,23 +2,47 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.source.PrimaryPolls;
 import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.Position;
 import java.util.BitSet;
+import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** Reads one source shard's slots and offset, also after the shard has dissolved by giving away its last slot. Thread-safe. */
+/** Reads one source shard's slots and offset, also after the shard has dissolved by giving away its last slot, or has been lost. Thread-safe. */
 final class ShardViews {
 
     private record Sample(Node primary, SourceNodes.SlotsAtPosition view, boolean isFinal) {}
 
     private final String shard;
     private final AtomicReference<@Nullable Sample> latest = new AtomicReference<>();
-    private volatile BitSet lastOwnedSlots = new BitSet();
+    private volatile @Nullable ShardReceiver receiver;
 
     ShardViews(String shard) {
         this.shard = shard;
+    }
+
+    void setReceiver(ShardReceiver receiver) {
+        this.receiver = receiver;
+    }
+
+    /** Null if the shard's copy has not started. */
+    @Nullable
+    PrimaryPolls polls() {
+        ShardReceiver current = receiver;
+        return current == null ? null : current.polls();
+    }
+
+    void pollSoon() {
+        ShardReceiver current = receiver;
+        if (current != null) {
+            current.pollSoon();
+        }
     }
 
     /** @param nodes the calling thread's connections */
@@ -27,7 +51,6 @@ final class ShardViews {
         Node primary = nodes.primaryOf(shard);
         try {
             SourceNodes.SlotsAtPosition view = nodes.readSlots(shard);
-            lastOwnedSlots = view.slots().owned();
             if (primary != null) {
                 latest.compareAndSet(previous, new Sample(primary, view, false));
             }
@@ -53,6 +76,10 @@ final class ShardViews {
             SourceNodes.SlotsAtPosition view = nodes.readFinalPosition(shard, previous.primary, previous.view);
             if (view != null) {
                 latest.set(new Sample(previous.primary, view, true));
+                PrimaryPolls polls = polls();
+                if (polls != null) { // the poller asks only primaries
+                    polls.recordDissolved(view.position());
+                }
             }
             return view;
         } catch (RetryLaterException unreachable) {
@@ -61,9 +88,45 @@ final class ShardViews {
         }
     }
 
-    /** Whether the shard owned the slot when its primary last answered. */
-    boolean lastOwned(int slot) {
-        return lastOwnedSlots.get(slot);
+    /**
+     * The slots at the last poll, and the end of the spool.
+     *
+     * @throws SlotsMovedException if either is missing
+     */
+    SourceNodes.SlotsAtPosition lastKnown() {
+        ShardReceiver current = receiver;
+        Generation generation = current == null ? null : current.currentGeneration();
+        SlotView view = current == null ? null : current.polls().slots().view();
+        if (generation == null || view == null) {
+            throw notRecorded();
+        }
+        Sample sample = latest.get();
+        return new SourceNodes.SlotsAtPosition(
+                sample != null && sample.isFinal ? sample.view.slots() : view,
+                new Position(generation.replicationId(), generation.endOffset()));
+    }
+
+    /**
+     * The slots at the last poll, and the first position that includes all writes up to a time.
+     *
+     * @throws SlotsMovedException if the spool does not reach that far
+     */
+    SourceNodes.SlotsAtPosition lastKnownAfter(long nanos) {
+        SourceNodes.SlotsAtPosition last = lastKnown();
+        Sample sample = latest.get();
+        Position position = Objects.requireNonNull(polls()).timeline().positionAfter(nanos);
+        if (position == null && sample != null && sample.isFinal) {
+            position = sample.view.position();
+        }
+        if (position == null || position.offset() > last.position().offset()) {
+            throw notRecorded();
+        }
+        return new SourceNodes.SlotsAtPosition(last.slots(), position);
+    }
+
+    /** Ends a shard's drain at a write whose order only the source could tell. */
+    static SlotsMovedException notRecorded() {
+        return new SlotsMovedException(Message.of("sync.slots.order-not-recorded"));
     }
 
     /** The offset at which the stream of a dissolved shard ends; otherwise -1. */
@@ -75,6 +138,10 @@ final class ShardViews {
     /** The node ID of the primary that answered last; empty if unknown. */
     String primaryId() {
         Sample sample = latest.get();
-        return sample == null ? "" : sample.view.slots().id();
+        if (sample != null) {
+            return sample.view.slots().id();
+        }
+        PrimaryPolls polls = polls();
+        return polls == null ? "" : polls.slots().primaryId();
     }
 }

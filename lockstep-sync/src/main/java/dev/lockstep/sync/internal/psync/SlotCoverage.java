@@ -2,11 +2,15 @@ package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.source.PrimaryPolls;
+import dev.lockstep.sync.internal.source.SlotHistory;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.KeySlot;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -44,6 +48,18 @@ final class SlotCoverage {
 
         long appliedOffset = -1;
         boolean delaysExpiry = true;
+
+        /** Whether a promotion has stopped the stream, and the copy has applied all of it that it can. */
+        boolean hasEnded;
+
+        /** The target has every write of this shard's stream before this time; null if that is unknown. */
+        @Nullable
+        Long syncedNanos;
+
+        IncomingKeys.@Nullable Start resumePoint;
+
+        /** The slots, held by other shards, in which the snapshot of this new shard replaces all keys. */
+        BitSet snapshotSlots = new BitSet();
 
         /** The offsets, by shard number, that this shard's copy is waiting for; null if it is not waiting. */
         @Nullable
@@ -84,6 +100,10 @@ final class SlotCoverage {
     synchronized void addShard(int shardNumber, String shardName, BitSet slots) {
         states.put(shardNumber, new ShardState(shardName, (BitSet) slots.clone()));
         rebuildHolders();
+    }
+
+    synchronized void setReceiver(int shardNumber, ShardReceiver receiver) {
+        stateOf(shardNumber).views.setReceiver(receiver);
     }
 
     synchronized void removeShard(int shardNumber) {
@@ -144,6 +164,103 @@ final class SlotCoverage {
                 .orElse(null);
     }
 
+    /** The shards, other than the given one, whose primaries owned or imported a slot at their last poll. */
+    synchronized List<Integer> claimantsOf(int slot, int exceptShard) {
+        List<Integer> claimants = new ArrayList<>();
+        states.forEach((number, state) -> {
+            PrimaryPolls polls = state.views.polls();
+            if (number != exceptShard && polls != null && polls.slots().claims(slot)) {
+                claimants.add(number);
+            }
+        });
+        return claimants;
+    }
+
+    /** From where the other copies may read a shard's spool; null if not yet. */
+    synchronized IncomingKeys.@Nullable Start resumePoint(int shardNumber) {
+        ShardState state = states.get(shardNumber);
+        return state == null ? null : state.resumePoint;
+    }
+
+    synchronized void setResumePoint(int shardNumber, IncomingKeys.@Nullable Start start) {
+        stateOf(shardNumber).resumePoint = start;
+    }
+
+    /** Records that the snapshot of a new shard will replace all keys of these slots. */
+    synchronized void setSnapshotSlots(int shardNumber, BitSet slots) {
+        stateOf(shardNumber).snapshotSlots = (BitSet) slots.clone();
+    }
+
+    synchronized boolean isReplacedBySnapshot(int shardNumber, int slot) {
+        ShardState state = states.get(shardNumber);
+        return state != null && state.snapshotSlots.get(slot);
+    }
+
+    /**
+     * Records the time before which the target has every write of a shard's stream.
+     *
+     * @param hasEnded whether a promotion has stopped the stream, and the copy has applied all of it that it can
+     */
+    synchronized void setSynced(int shardNumber, @Nullable Long nanos, boolean hasEnded) {
+        ShardState state = stateOf(shardNumber);
+        state.syncedNanos = nanos == null ? state.syncedNanos : nanos;
+        state.hasEnded = hasEnded;
+    }
+
+    /** Whether one of these copies will not reach its offset. */
+    synchronized boolean hasEndedBefore(Map<Integer, Long> offsets) {
+        return offsets.entrySet().stream().anyMatch(each -> {
+            ShardState state = states.get(each.getKey());
+            return state != null && state.hasEnded && !state.hasReached(each.getValue());
+        });
+    }
+
+    /**
+     * A time before which the target has every write to the slots that a shard holds; null if none is known. Once a slot has begun to
+     * leave, some of these writes are in the stream of its next owner.
+     *
+     * @param streamNanos that time for the shard's own stream
+     */
+    synchronized @Nullable Long syncedNanosOfSlots(int shardNumber, long streamNanos) {
+        ShardState state = stateOf(shardNumber);
+        SlotHistory history = Objects.requireNonNull(state.views.polls()).slots();
+        BitSet undisputed = history.keptSlots();
+        states.forEach((number, other) -> {
+            PrimaryPolls polls = other.views.polls();
+            if (number != shardNumber && polls != null) { // it learns of an atomic handoff first
+                undisputed.andNot(polls.slots().ownedSlots());
+            }
+        });
+        BitSet leaving = (BitSet) state.slots.clone();
+        leaving.andNot(undisputed);
+        long nanos = streamNanos;
+        for (int slot = leaving.nextSetBit(0); slot >= 0; slot = leaving.nextSetBit(slot + 1)) {
+            SlotHistory.Departure departure = history.departureAt(slot, Long.MAX_VALUE);
+            Long slotNanos = departure == null ? null : departure.stableNanos();
+            Long claimantsNanos = earliestSyncedNanos(claimantsOf(slot, shardNumber));
+            if (slotNanos == null || (claimantsNanos != null && claimantsNanos - slotNanos > 0)) {
+                slotNanos = claimantsNanos;
+            }
+            if (slotNanos == null) {
+                return null;
+            }
+            nanos = slotNanos - nanos < 0 ? slotNanos : nanos;
+        }
+        return nanos;
+    }
+
+    private @Nullable Long earliestSyncedNanos(List<Integer> shardNumbers) {
+        Long earliest = null;
+        for (int number : shardNumbers) {
+            Long nanos = stateOf(number).syncedNanos;
+            if (nanos == null) {
+                return null;
+            }
+            earliest = earliest == null || nanos - earliest < 0 ? nanos : earliest;
+        }
+        return earliest;
+    }
+
     /** The latest handoff of each slot since its holder's snapshot. The copies update this map. */
     Map<Integer, Handoff> handoffs() {
         return handoffs;
@@ -165,6 +282,10 @@ final class SlotCoverage {
     /** Makes a shard the holder of these slots, and records them as transferred at their previous holders. */
     synchronized void transfer(BitSet slots, int toShard) {
         states.values().forEach(state -> {
+            PrimaryPolls polls = state.views.polls();
+            if (polls != null && state.slots.intersects(slots)) {
+                polls.slots().forget(slots);
+            }
             if (state.slots.intersects(slots)) {
                 state.lastTransferOffset = Math.max(state.lastTransferOffset, state.appliedOffset);
             }
@@ -173,6 +294,7 @@ final class SlotCoverage {
             keptSlots.andNot(slots);
             state.slots = keptSlots;
             state.transferredSlots.andNot(keptSlots);
+            state.snapshotSlots.andNot(slots);
         });
         BitSet newSlots = (BitSet) stateOf(toShard).slots.clone();
         newSlots.or(slots);

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Message;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 final class SlotExports {
 
     /* Valkey marks nothing in the exporting shard's stream, and replicates its cleanup as one DEL or UNLINK per key. Such a command is an
-     * ordinary deletion if the shard still owned the slot after the command had arrived, or if another write to the slot follows.
+     * ordinary deletion if the shard still owned the slot after the command had run, or if another write to the slot follows.
      *
      * The remaining deletions are the last ordinary ones, followed by the cleanup. The new owner's stream separates them: a key that it
      * has imported and not deleted existed at the handoff, so the cleanup has begun by that key. If only a sample of the imported keys is
@@ -88,11 +89,13 @@ final class SlotExports {
             return false;
         }
         int slot = unit.command(0).slot(1);
-        if (coverage.holder(slot) != session.shardNumber()) {
+        // MovedKeyFilter has held the unit back until a poll had passed it.
+        if (coverage.holder(slot) != session.shardNumber()
+                || session.source().polls().slots().departureAt(slot, unit.endOffset()) == null) {
             return false;
         }
-        Ownership current = awaitOwnership(unit, slot);
-        if (current == null || current.view.owned().get(slot)) {
+        Ownership current = awaitOwnership(unit);
+        if (current.view.owned().get(slot)) {
             return false;
         }
         ImportedKeys imported = findImport(current, slot);
@@ -114,13 +117,9 @@ final class SlotExports {
         return !imported.isComplete();
     }
 
-    /**
-     * Waits for the shard's primary, since a new session would not know which keys have grace. Returns null if the target is being promoted,
-     * and nothing suggests that the slot has left.
-     */
-    private @Nullable Ownership awaitOwnership(ReplicationUnit unit, int slot)
-            throws RetryLaterException, InterruptedException {
-        while (!session.source().isSuspended() || mayHaveLeft(slot)) {
+    /** Waits for the shard's primary, since a new session would not know which keys have grace. */
+    private Ownership awaitOwnership(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
+        while (true) {
             try {
                 return ownershipAfter(unit);
             } catch (RetryLaterException e) {
@@ -128,16 +127,6 @@ final class SlotExports {
                 Thread.sleep(SOURCE_RETRY_MILLIS);
             }
         }
-        return null;
-    }
-
-    private boolean mayHaveLeft(int slot) throws RetryLaterException, InterruptedException {
-        for (int other : coverage.shardNames().keySet()) {
-            if (other != session.shardNumber() && coverage.importLog(other).hasImportOf(slot)) {
-                return true;
-            }
-        }
-        return !coverage.views(session.shardNumber()).lastOwned(slot);
     }
 
     /** Whether a unit that was just skipped is the last of a cleanup. */
@@ -169,9 +158,14 @@ final class SlotExports {
             TimeUnit.NANOSECONDS.sleep(nextQueryNanos - session.context().nowNanos());
             nextQueryNanos = session.context().nowNanos() + MIN_QUERY_INTERVAL_NANOS;
             long receivedOffset = generation.endOffset();
-            ownership = new Ownership(coverage.views(session.shardNumber()).read(nodes), receivedOffset);
+            ownership = new Ownership(viewOf(session.shardNumber()), receivedOffset);
         }
         return ownership;
+    }
+
+    private SourceNodes.SlotsAtPosition viewOf(int shardNumber) throws RetryLaterException, InterruptedException {
+        ShardViews views = coverage.views(shardNumber);
+        return callbacks.isSuspended() ? views.lastKnown() : views.read(nodes);
     }
 
     private TrailingDeletes trailingDeletes(Ownership current, ReplicationUnit first)
@@ -222,7 +216,7 @@ final class SlotExports {
                 continue;
             }
             ImportLog log = coverage.importLog(other);
-            SourceNodes.SlotsAtPosition sample = coverage.views(other).read(nodes);
+            SourceNodes.SlotsAtPosition sample = viewOf(other);
             if (sample.slots().ownsOrImports(slot) && readUpTo(log, sample.position())) {
                 slotsOfOwner.stream()
                         .filter(each -> log.completedImportOf(each) == null)
@@ -251,7 +245,12 @@ final class SlotExports {
 
     private void awaitStream(long sinceNanos) throws RetryLaterException, InterruptedException {
         callbacks.onWaiting();
-        if (session.context().nowNanos() - sinceNanos > TIMEOUT_NANOS) {
+        boolean hasTimedOut = session.context().nowNanos() - sinceNanos > TIMEOUT_NANOS;
+        // A new full copy would discard the records of a standby whose source is lost.
+        if (hasTimedOut && session.source().timeline().silenceMillis() > PrimaryTimeline.OVERDUE_MILLIS) {
+            throw new RetryLaterException(Message.of("sync.slots.migration-end-missing"));
+        }
+        if (hasTimedOut || callbacks.isSuspended()) {
             throw new SlotsMovedException(Message.of("sync.slots.migration-end-missing"));
         }
         Thread.sleep(POLL_MILLIS);

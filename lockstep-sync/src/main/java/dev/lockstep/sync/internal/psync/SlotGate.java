@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.topology.Message;
 import java.util.HashSet;
@@ -39,6 +40,7 @@ final class SlotGate {
     private final SlotTakeover takeover;
 
     private final Supplier<Latencies> latencies;
+    private final ShardReceiver receiver;
 
     SlotGate(CopySession session, SlotCoverage coverage, SourceNodes nodes, SlotTakeover takeover) {
         this.shardNumber = session.shardNumber();
@@ -49,6 +51,7 @@ final class SlotGate {
         this.takeover = takeover;
 
         this.latencies = session::latencies;
+        this.receiver = session.source();
     }
 
     /**
@@ -101,9 +104,8 @@ final class SlotGate {
                 continue;
             }
             // A flush empties the slots that the shard owned when it ran. These are known only if no slot is moving,
-            // and the shard holds exactly the slots that it owns. readOwnView() queries the shard's primary for its
-            // slots.
-            if (isFlush(command) && !MovedSlotDecision.mayFlush(takeover.readOwnView(), coverage.slots(shardNumber))) {
+            // and the shard holds exactly the slots that it owns.
+            if (isFlush(command) && !MovedSlotDecision.mayFlush(ownView(), coverage.slots(shardNumber))) {
                 throw new SlotsMovedException(Message.of("sync.slots.flushed", coverage.shardName(shardNumber)));
             }
             onlyDeletes &= ReplicatedCommand.isDelete(args);
@@ -121,7 +123,7 @@ final class SlotGate {
         MovedSlotDecision removal = onlyDeletes
                         && slots.stream().allMatch(slot -> coverage.hasTransferred(shardNumber, slot))
                 ? MovedSlotDecision.ofRemoval(
-                        takeover.readOwnView(), slots, unit.endOffset(), coverage.lastTransferOffset(shardNumber))
+                        ownView(), slots, unit.endOffset(), coverage.lastTransferOffset(shardNumber))
                 : null;
         if (removal == MovedSlotDecision.ORDER_UNKNOWN) {
             throw new SlotsMovedException(Message.of("sync.slots.deletes-lost"));
@@ -133,7 +135,11 @@ final class SlotGate {
         // primaries' current offsets.
         slots.removeIf(slot -> coverage.holder(slot) == shardNumber);
         takeover.awaitOrder(slots, unit.endOffset());
-        return !isStaleRestore(unit);
+        return receiver.isSuspended() || !isStaleRestore(unit);
+    }
+
+    private SlotView ownView() throws RetryLaterException, InterruptedException {
+        return receiver.isSuspended() ? coverage.views(shardNumber).lastKnown().slots() : takeover.readOwnView();
     }
 
     /**

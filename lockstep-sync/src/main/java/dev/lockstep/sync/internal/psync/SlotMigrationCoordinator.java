@@ -4,8 +4,12 @@ import dev.lockstep.sync.internal.apply.ApplyPlanner;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.rdb.RdbSplitter;
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.topology.Message;
 import java.io.IOException;
 import java.util.BitSet;
@@ -90,6 +94,16 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         return filter;
     }
 
+    /** Call it after {@link #newFilter}. */
+    MovedKeyFilter newMovedKeyFilter() {
+        return new MovedKeyFilter(
+                session,
+                Objects.requireNonNull(generation),
+                coverage,
+                suspectKeys,
+                Objects.requireNonNull(filter)::hasUnmarkedCleanups);
+    }
+
     /**
      * As {@link SlotTakeover#reconcile}.
      *
@@ -127,6 +141,62 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     void setGeneration(Generation generation) throws IOException, InterruptedException {
         this.generation = generation;
         coverage.importLog(session.shardNumber()).open(generation, recordWriter.record());
+        boolean isNewShard =
+                recordWriter.phase() == ShardRecord.Phase.COPY && session.slots().get().isEmpty();
+        coverage.setResumePoint(session.shardNumber(), isNewShard ? null : resumePoint(null));
+    }
+
+    /** Lets the other shards' copies read this shard's spool from the offset in its record. */
+    void publishResumePoint() throws IOException, InterruptedException {
+        coverage.setResumePoint(session.shardNumber(), resumePoint(null));
+    }
+
+    private IncomingKeys.Start resumePoint(@Nullable SnapshotFile withSnapshot) throws IOException, InterruptedException {
+        Generation current = Objects.requireNonNull(generation);
+        ShardRecord record = recordWriter.record();
+        SnapshotFile snapshot = record.phase() == ShardRecord.Phase.COPY ? current.snapshot() : null;
+        int database = snapshot == null ? record.database() : RdbSplitter.factsOf(snapshot).streamDatabase();
+        return new IncomingKeys.Start(current, record.offset(), database, withSnapshot);
+    }
+
+    /**
+     * The slots of a new shard's snapshot.
+     *
+     * @param copied those whose keys are copied
+     * @param replaced those in which the target must have no other keys
+     */
+    record SnapshotSlots(BitSet copied, BitSet replaced) {}
+
+    /** Waits until the snapshot of a new shard may be copied. */
+    SnapshotSlots prepareNewShard() throws RetryLaterException, InterruptedException, IOException {
+        Generation current = Objects.requireNonNull(generation);
+        SlotView view = takeover.readOwnView();
+        ImportLog imports = takeover.readImportsSinceSnapshot(current);
+        // The snapshot lacks the keys that have moved since, and the target has them from their former shard.
+        BitSet replaced = (BitSet) view.owned().clone();
+        imports.restoredSlots().stream()
+                .filter(slot -> coverage.holder(slot) != SlotCoverage.NO_HOLDER)
+                .forEach(replaced::clear);
+        coverage.setSnapshotSlots(session.shardNumber(), replaced);
+        if (imports.hasCompletedImportUpTo(takeover.ownPosition().offset())) {
+            Message reason = Message.of("sync.slots.imported-since-snapshot");
+            session.source().abandon(current, reason.toString());
+            throw new RetryLaterException(reason);
+        }
+        coverage.setResumePoint(session.shardNumber(), resumePoint(current.snapshot()));
+        takeover.awaitOtherShards(view);
+        return new SnapshotSlots(view.ownedOrImporting(), replaced);
+    }
+
+    /** As {@link SlotCoverage#setSynced}. */
+    void publishSynced(@Nullable Long streamNanos, boolean hasEnded) {
+        coverage.setSynced(session.shardNumber(), streamNanos, hasEnded);
+    }
+
+    /** As {@link SlotCoverage#syncedNanosOfSlots}. */
+    @Nullable
+    Long syncedNanosOfSlots(long streamNanos) {
+        return coverage.syncedNanosOfSlots(session.shardNumber(), streamNanos);
     }
 
     void setStream(StreamApplier applier, ApplyPlanner planner, CatchUp catchUp) {
@@ -173,6 +243,11 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     }
 
     @Override
+    public boolean isSuspended() {
+        return session.source().isSuspended();
+    }
+
+    @Override
     public long receivedOffset() {
         return generation == null ? -1 : generation.endOffset();
     }
@@ -185,8 +260,8 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     /** Adds the slots to the shard's progress record in the target, and schedules the removal of any grace from their keys. */
     @Override
     public void onSlotsGained(BitSet slots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException {
-        if (applier != null && nodes.mayMigrateAtomically()) {
-            // Such a migration does not write the keys again, so they stay suspect.
+        if (applier != null) {
+            // The migration may not have written these keys again, so they stay suspect.
             SuspectKeyStore store = session.suspectKeyStore();
             KeySelection selection = session.context().selection();
             store.readOfAllShards().stream()

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.key.SlotImport;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
+import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.util.BitSet;
@@ -53,6 +54,9 @@ final class SlotTakeover {
         /** As {@link #checkHealth}, while this shard waits for the source or for another shard. */
         void onWaiting() throws RetryLaterException, InterruptedException;
 
+        /** Whether a promotion has stopped the reception, so that the spools do not grow. */
+        boolean isSuspended();
+
         /** The offset up to which the shard's stream has been received. */
         long receivedOffset();
 
@@ -77,6 +81,7 @@ final class SlotTakeover {
     private final SourceNodes nodes;
     private final LongSupplier nanoClock;
     private final TakeoverCallbacks callbacks;
+    private final DrainOrder drainOrder;
 
     /** The slots on which every unit (command or transaction) up to {@code admittedOffset} may be applied. */
     private BitSet admittedSlots = new BitSet();
@@ -101,6 +106,7 @@ final class SlotTakeover {
         this.nodes = nodes;
         this.nanoClock = nanoClock;
         this.callbacks = callbacks;
+        this.drainOrder = new DrainOrder(shardNumber, coverage, nanoClock, callbacks);
     }
 
     /**
@@ -111,6 +117,10 @@ final class SlotTakeover {
      */
     void awaitOrder(Set<Integer> slots, long offset) throws RetryLaterException, InterruptedException {
         if (offset <= admittedOffset && slots.stream().allMatch(admittedSlots::get)) {
+            return;
+        }
+        if (callbacks.isSuspended()) {
+            drainOrder.awaitOrder(slots, offset);
             return;
         }
         // The holders' offsets are read after this point, so one wait admits everything that has been received so far.
@@ -142,6 +152,10 @@ final class SlotTakeover {
             throws RetryLaterException, InterruptedException {
         long startNanos = nanoClock.getAsLong();
         for (List<Integer> remaining = notYetHeld(slots); !remaining.isEmpty(); remaining = notYetHeld(slots)) {
+            if (callbacks.isSuspended()) {
+                takeOverInDrain(Set.copyOf(remaining), offset);
+                break;
+            }
             MovedSlotDecision.Views views = readViews(Set.copyOf(remaining));
             if (remaining.stream().allMatch(slot -> MovedSlotDecision.of(views, slot) == MovedSlotDecision.TAKE_OVER)) {
                 awaitHolders(views);
@@ -166,6 +180,16 @@ final class SlotTakeover {
         callbacks.onKeysInherited();
     }
 
+    private void takeOverInDrain(Set<Integer> slots, long offset) throws RetryLaterException, InterruptedException {
+        // The unit ends after its start offset.
+        MovedSlotDecision.Views views = drainOrder.awaitHolders(slots, offset + 1);
+        if (slots.stream().anyMatch(slot -> MovedSlotDecision.of(views, slot) != MovedSlotDecision.TAKE_OVER)) {
+            throw ShardViews.notRecorded();
+        }
+        latestOwnView = coverage.views(shardNumber).lastKnown();
+        takeOverMigrated(views, slots::contains);
+    }
+
     private List<Integer> notYetHeld(BitSet slots) {
         return slots.stream()
                 .filter(slot -> coverage.holder(slot) != shardNumber)
@@ -186,7 +210,8 @@ final class SlotTakeover {
         }
     }
 
-    private Position ownPosition() {
+    /** The position of the last {@link #readOwnView}. */
+    Position ownPosition() {
         return Objects.requireNonNull(latestOwnView).position();
     }
 
@@ -218,6 +243,9 @@ final class SlotTakeover {
         try {
             while (!coverage.await(shardNumber, offsets, nanoClock, POLL_NANOS)) {
                 callbacks.onWaiting();
+                if (callbacks.isSuspended()) { // the offsets may never arrive
+                    throw new RetryLaterException(Message.of("sync.psync.promoting"));
+                }
                 if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
                     LOG.debug(
                             "Delaying writes to slots moved to source shard {} until other shards reach offsets {}",
@@ -334,10 +362,9 @@ final class SlotTakeover {
     /**
      * Waits for the copies of all other shards before the snapshot of a new shard is copied, since that may hold keys from them.
      *
-     * @return the slots as the shard reports them
+     * @param ownView the slots as the shard has reported them after its snapshot
      */
-    SlotView awaitOtherShards() throws RetryLaterException, InterruptedException {
-        SlotView ownView = readOwnView();
+    void awaitOtherShards(SlotView ownView) throws RetryLaterException, InterruptedException {
         Map<Integer, SourceNodes.SlotsAtPosition> holderViews = new HashMap<>();
         for (Map.Entry<Integer, String> other : coverage.shardNames().entrySet()) {
             if (other.getKey() != shardNumber && !coverage.slots(other.getKey()).isEmpty()) {
@@ -355,22 +382,19 @@ final class SlotTakeover {
             }
         }
         awaitHolders(new MovedSlotDecision.Views(ownView, Map.of(), holderViews));
-        return ownView;
     }
 
-    /** Whether an atomic import has succeeded between the shard's snapshot and the last {@link #readOwnView}. */
-    boolean hasImportedSinceSnapshot() throws RetryLaterException, InterruptedException {
-        if (!nodes.mayMigrateAtomically()) {
-            return false;
-        }
+    /** Reads the shard's stream ahead, from its snapshot up to the last {@link #readOwnView}, and returns what it has imported. */
+    ImportLog readImportsSinceSnapshot(Generation generation) throws RetryLaterException, InterruptedException {
         ImportLog log = coverage.importLog(shardNumber);
         for (long startNanos = nanoClock.getAsLong(); !log.readAhead(ownPosition()); Thread.sleep(GOSSIP_MILLIS)) {
             callbacks.onWaiting();
-            if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS) {
+            if (nanoClock.getAsLong() - startNanos > RECHECK_NANOS
+                    && !generation.replicationId().equals(ownPosition().replicationId())) {
                 throw new RetryLaterException(Message.of("sync.slots.new-shard-stream"));
             }
         }
-        return log.hasCompletedImportUpTo(ownPosition().offset());
+        return log;
     }
 
     /**

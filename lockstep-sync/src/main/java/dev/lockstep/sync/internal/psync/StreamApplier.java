@@ -14,6 +14,7 @@ import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.KeyDiffersException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.failure.SlotsMovedException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.KeyChangeNotifier;
@@ -23,8 +24,10 @@ import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.TargetNode;
 import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -93,6 +96,7 @@ final class StreamApplier {
     private final @Nullable SlotGate slotGate;
 
     private final @Nullable AtomicMigrationFilter migrationFilter;
+    private final @Nullable MovedKeyFilter movedKeys;
 
     private final UnknownCommandResolver unknownCommands;
     /** Reports changed keys to the listeners of the whole copy, such as a running comparison of source and target. */
@@ -113,6 +117,9 @@ final class StreamApplier {
     private long crossSlotNanos;
     private long enqueuedOffset;
 
+    /** Whether a promotion's drain has come to a unit whose order among the shards' streams only the source could tell. */
+    private boolean isCutOff;
+
     /** @param record the shard's stored progress, which gives the offset and database at which to begin */
     StreamApplier(
             CopySession session,
@@ -125,8 +132,7 @@ final class StreamApplier {
             LateWriteDetector lateWrites,
             Inspector inspector,
             FlushGuard flushGuard,
-            @Nullable SlotGate slotGate,
-            @Nullable AtomicMigrationFilter migrationFilter)
+            @Nullable SlotMigrationCoordinator migrations)
             throws RetryLaterException, InterruptedException {
         CopyContext context = session.context();
         this.translator = new KeyTranslator(session.reader(), context.selection());
@@ -148,12 +154,13 @@ final class StreamApplier {
         this.lateWrites = lateWrites;
         this.inspector = inspector;
         this.flushGuard = flushGuard;
-        this.slotGate = slotGate;
-        this.migrationFilter = migrationFilter;
+        this.slotGate = migrations == null ? null : migrations.slotGate();
+        this.migrationFilter = migrations == null ? null : migrations.newFilter();
+        this.movedKeys = migrations == null ? null : migrations.newMovedKeyFilter();
         this.unknownCommands = new UnknownCommandResolver(session.reader(), context.warnings());
         this.sharedChangeReporter = new ChangedKeyReporter(context.changedKeys(), context.selection());
         this.shardChangeReporter = new ChangedKeyReporter(changedKeys, context.selection());
-        this.unitReader = new UnitBatchReader(stream, unknownCommands, session.primaries());
+        this.unitReader = new UnitBatchReader(stream, unknownCommands, session.primaries(), movedKeys);
         this.nanoClock = context::nowNanos;
         this.enqueuedOffset = record.offset();
         this.selectedDatabase = record.database();
@@ -180,9 +187,14 @@ final class StreamApplier {
         return queue.appliedOffset();
     }
 
-    /** Whether every unit is applied that the spool held at the last {@link #applyAvailable}. */
+    /** Whether every unit is applied that the spool held at the last {@link #applyAvailable}, unless it {@link #needsSource}. */
     boolean hasAppliedAll() {
-        return queue.isEmpty() && unitReader.isExhausted() && !unitReader.holdsUnitBack();
+        return queue.isEmpty() && (isCutOff || (unitReader.isExhausted() && !unitReader.holdsUnitBack()));
+    }
+
+    /** Whether the next unit cannot be applied without the source, because slots may have been moving. */
+    boolean needsSource() {
+        return isCutOff || unitReader.isUndecided();
     }
 
     /** The offset up to which all keys are up to date. It stays behind the applied offset while a key is suspect. */
@@ -216,10 +228,15 @@ final class StreamApplier {
                 ? MAX_QUEUE_BYTES
                 : primaries.roundTripTime().scaleBatchSize(MAX_UNSHARDED_QUEUE_BYTES);
         long freeBytes = Math.min(maxBytes, memory.bytesPerShard(MemoryBudget.Use.QUEUE)) - queue.heapBytes();
-        if (freeBytes > 0) {
-            filterAndEnqueue(unitReader.read(freeBytes, hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS));
+        long waitNanos = hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS;
+        if (isCutOff && !receiver.isSuspended()) {
+            throw new RetryLaterException(Message.of("sync.psync.promotion-ended"));
+        } else if (isCutOff) {
+            TimeUnit.NANOSECONDS.sleep(waitNanos);
+        } else if (freeBytes > 0) {
+            enqueueOrCutOff(unitReader.read(freeBytes, waitNanos));
         }
-        sender.sendAndReceive(freeBytes > 0 && !unitReader.isExhausted());
+        sender.sendAndReceive(freeBytes > 0 && !isCutOff && !unitReader.isExhausted());
         // Keep reserved only the memory that exceeds this shard's own budget.
         reservation.shrinkTo(Math.max(
                 2L * stream.extraBufferBytes(), queue.heapBytes() - memory.bytesPerShard(MemoryBudget.Use.QUEUE)));
@@ -236,6 +253,17 @@ final class StreamApplier {
         reservation.releaseOverLimit();
     }
 
+    private void enqueueOrCutOff(List<ReplicationUnit> batch) throws RetryLaterException, InterruptedException, IOException {
+        try {
+            filterAndEnqueue(batch);
+        } catch (SlotsMovedException e) {
+            if (!receiver.isSuspended()) {
+                throw e;
+            }
+            isCutOff = true;
+        }
+    }
+
     /** Queues a batch, without the commands of atomic slot migrations. */
     private void filterAndEnqueue(List<ReplicationUnit> batch)
             throws RetryLaterException, InterruptedException, IOException {
@@ -249,7 +277,12 @@ final class StreamApplier {
             if (AtomicMigrationFilter.isBarrier(unit)) {
                 applyAndClear(filtered);
             }
-            filtered.add(migrationFilter.filter(unit));
+            try {
+                filtered.add(migrationFilter.filter(unit));
+            } catch (SlotsMovedException e) {
+                enqueueAll(filtered); // a drain keeps all that precedes the unit
+                throw e;
+            }
             if (migrationFilter.isPositionDue()) {
                 applyAndClear(filtered);
                 awaitSuspectKeysStored();
@@ -347,12 +380,31 @@ final class StreamApplier {
         if (plan.isSlotLocal()) {
             reportReplayed(unit.endOffset(), plan.commandsBySlot());
             rewriter.rewrite(
-                    plan.commandsBySlot(),
+                    withMovedKeys(plan.commandsBySlot(), unit),
                     slot -> queue.hasApplied(slot, unit.endOffset()),
                     bySlot -> queue.add(unit.endOffset(), bySlot));
         } else {
             enqueueSteps(unit, plan);
         }
+    }
+
+    /**
+     * Adds the slots of the keys whose deletion was removed from the unit. They need its checkpoint: when the unit is replayed, the other
+     * shard's spool may no longer show that the keys have moved.
+     */
+    private Map<Integer, List<TargetCommand>> withMovedKeys(Map<Integer, List<TargetCommand>> bySlot, ReplicationUnit unit) {
+        List<DatabaseKey> keys = movedKeys == null ? List.of() : movedKeys.takeKeptKeys(unit);
+        if (keys.isEmpty()) {
+            return bySlot;
+        }
+        Map<Integer, List<TargetCommand>> all = new HashMap<>(bySlot);
+        for (DatabaseKey key : keys) {
+            all.putIfAbsent(primaries.isSharded() ? KeySlot.of(key.bytes()) : 0, List.of());
+            // A repair must not write what it has read before the move.
+            shardChangeReporter.report(key.database(), List.of(key.bytes()));
+            sharedChangeReporter.report(key.database(), List.of(key.bytes()));
+        }
+        return all;
     }
 
     /** Plans a unit. If the planner refuses it, all earlier units are applied before the exception stops the copy. */

@@ -47,8 +47,13 @@ final class StreamFollower {
         /** Called repeatedly with the reason why the copy does not become live; empty if there is none. */
         void onStalled(Message reason);
 
-        /** Called repeatedly with whether reception is suspended, and nothing that has arrived is left to apply or to record. */
-        void setDrained(boolean drained);
+        /**
+         * Called repeatedly.
+         *
+         * @param remainingBytes what cannot be applied without the source, once reception is suspended and all else is applied and
+         *     recorded; otherwise -1
+         */
+        void setDrained(long remainingBytes);
     }
 
     private final CopySession session;
@@ -63,6 +68,7 @@ final class StreamFollower {
     private final Owner owner;
     private final PrimaryTimeline timeline;
     private final CopyMetadata metadata;
+    private @Nullable Long writtenSyncedNanos;
 
     /**
      * @param generation the shard's snapshot and replication stream, buffered on disk
@@ -141,10 +147,10 @@ final class StreamFollower {
                 lateWrites,
                 catchUp,
                 flushGuard,
-                migrations == null ? null : migrations.slotGate(),
-                migrations == null ? null : migrations.newFilter());
+                migrations);
         if (migrations != null) {
             migrations.setStream(applier, planner, catchUp);
+            migrations.publishResumePoint();
         }
         try (reservation) {
             follow(applier, catchUp, suspectKeys, lateWrites);
@@ -166,7 +172,6 @@ final class StreamFollower {
         // Whether this shard's stream covers exactly the slots that the shard owns, with no import in progress.
         boolean slotsSettled = migrations == null;
         boolean lossGuardArmed = false;
-        boolean wasDrained = false;
         // These measure how long an offset takes from received to applied, and from applied to repaired.
         ApplyDelayTracker applyDelay = new ApplyDelayTracker(generation.endOffset(), context::nowNanos);
         ApplyDelayTracker repairDelay =
@@ -201,6 +206,9 @@ final class StreamFollower {
             session.checkHealth(generation);
             if (migrations != null) {
                 migrations.publishProgress();
+                migrations.publishSynced(
+                        timeline.completeBeforeNanos(generation, Math.min(durable.offset(), suspectKeys.consistentOffset())),
+                        hasStreamEnded);
                 // reconcile() takes over the slots that have moved to this shard, and returns whether the slots are
                 // settled.
                 if (!isSuspended && migrations.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)) {
@@ -214,9 +222,11 @@ final class StreamFollower {
                             applier.appliedOffset(),
                             generation.endOffset(),
                             applier.unitCount());
-            // The allowance is the delay that network latency alone explains.
+            // The allowance is the delay that network latency explains, and in a cluster a deletion's wait for a poll.
             boolean isKeepingUp = applyDelay.isKeepingUp(
-                    applier.appliedOffset(), generation.endOffset(), latencies.allowanceMillis());
+                    applier.appliedOffset(),
+                    generation.endOffset(),
+                    latencies.allowanceMillis() + (migrations == null ? 0 : session.source().pollIntervalMillis()));
             LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(
                     session.source().isStreaming(),
                     lagMillis,
@@ -263,26 +273,30 @@ final class StreamFollower {
                                 generation.replicationIdAt(durable.offset()),
                                 durable.offset(),
                                 applier.databaseAt(durable.offset())));
+                if (migrations != null) {
+                    migrations.publishResumePoint();
+                }
                 generation.release(durable.offset());
             }
             boolean isDrained =
                     hasStreamEnded && durable.offset() == applier.appliedOffset() && !catchUp.isRestoringKnownKeys();
-            if (isDrained && !wasDrained) {
+            if (isDrained) {
                 writeSyncedAt(suspectKeys.consistentOffset()); // an idle source moves its offset only every 10 s
             }
-            wasDrained = isDrained;
-            owner.setDrained(isDrained);
+            // The spool may also end with a part of a command, which does not count.
+            owner.setDrained(!isDrained ? -1 : applier.needsSource() ? backlogBytes : 0);
         }
     }
 
     /** Stores up to when the target has all writes, for the next process, which counts its downtime as lag, and for a promotion. */
     private void writeSyncedAt(long offset) {
-        PrimaryTimeline.Sample reached = timeline.lastSampleUpTo(offset);
-        // A primary that has restarted counts its offsets from an earlier point.
-        if (reached != null
-                && generation.hasPassed(
-                        reached.position().replicationId(), reached.position().offset())) {
-            long ageMillis = TimeUnit.NANOSECONDS.toMillis(context.nowNanos() - reached.sentNanos());
+        Long nanos = timeline.completeBeforeNanos(generation, offset);
+        if (nanos != null && migrations != null) {
+            nanos = migrations.syncedNanosOfSlots(nanos);
+        }
+        if (nanos != null && !nanos.equals(writtenSyncedNanos)) {
+            writtenSyncedNanos = nanos;
+            long ageMillis = TimeUnit.NANOSECONDS.toMillis(context.nowNanos() - nanos) + 1; // rounded up
             metadata.writeAsync(
                     CopyMetadata.Field.SYNCED,
                     Long.toString(context.wallClockMillis().getAsLong() - ageMillis));

@@ -35,12 +35,17 @@ final class UnitBatchReader {
     private final CommandStream stream;
     private final UnknownCommandResolver unknownCommands;
     private final TargetNodes target;
+
+    /** Null if the source is not a cluster. */
+    private final @Nullable MovedKeyFilter movedKeys;
+
     private boolean isExhausted;
     private long limitOffset = Long.MAX_VALUE;
-    /** A unit that has been read, but ends after {@code limitOffset}. */
+    /** A unit that has been read, but ends after {@code limitOffset}, or that {@code movedKeys} cannot decide yet. */
     private @Nullable ReplicationUnit held;
 
-    UnitBatchReader(CommandStream stream, UnknownCommandResolver unknownCommands, TargetNodes target) {
+    UnitBatchReader(CommandStream stream, UnknownCommandResolver unknownCommands, TargetNodes target, @Nullable MovedKeyFilter movedKeys) {
+        this.movedKeys = movedKeys;
         this.target = target;
         this.stream = stream;
         this.unknownCommands = unknownCommands;
@@ -90,8 +95,14 @@ final class UnitBatchReader {
         return isExhausted;
     }
 
+    /** Whether the next unit is held back by {@link #holdAfter}. */
     boolean holdsUnitBack() {
-        return held != null;
+        return nextEndsAfter(limitOffset);
+    }
+
+    /** Whether the next unit is a deletion that may be a key's move to another shard. */
+    boolean isUndecided() {
+        return held != null && !holdsUnitBack();
     }
 
     private static int countCrossSlotCommands(ReplicationUnit unit) {
@@ -123,7 +134,14 @@ final class UnitBatchReader {
             // Translates commands that the source has renamed back to their standard names.
             unit = unit == null ? null : unknownCommands.withDefaultNames(unit);
         }
-        held = unit != null && unit.endOffset() > limitOffset ? unit : null;
-        return held == null ? unit : null;
+        ReplicationUnit next = unit == null || unit.endOffset() > limitOffset ? null : unit;
+        if (next != null && movedKeys != null) {
+            next = movedKeys.filter(next);
+            if (next == null) {
+                movedKeys.awaitEvidence(waitNanos);
+            }
+        }
+        held = next == null ? unit : null;
+        return next;
     }
 }

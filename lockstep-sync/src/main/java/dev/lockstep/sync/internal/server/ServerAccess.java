@@ -15,10 +15,12 @@ import io.netty.channel.EventLoop;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,19 +45,25 @@ public final class ServerAccess implements AutoCloseable {
     }
 
     private final Deployment deployment;
-    private final TopologyWatcher watcher;
+
+    /** Null if the deployment is lost. */
+    private final @Nullable TopologyWatcher watcher;
+
+    private final Supplier<Topology> topology;
     private final DeadPrimaryDisconnector disconnector;
     private final EventLoops loops;
     private final Runnable closer;
 
     private ServerAccess(
             Deployment deployment,
-            TopologyWatcher watcher,
+            @Nullable TopologyWatcher watcher,
+            Supplier<Topology> topology,
             DeadPrimaryDisconnector disconnector,
             EventLoops loops,
             Runnable closer) {
         this.deployment = deployment;
         this.watcher = watcher;
+        this.topology = topology;
         this.disconnector = disconnector;
         this.loops = loops;
         this.closer = closer;
@@ -81,7 +89,25 @@ public final class ServerAccess implements AutoCloseable {
         }
         DeadPrimaryDisconnector disconnector = new DeadPrimaryDisconnector();
         watcher.addListener(disconnector);
-        return onNewLoops(deployment, watcher, disconnector, threadName, watcher::close);
+        return onNewLoops(deployment, watcher, watcher::current, disconnector, threadName, watcher::close);
+    }
+
+    /**
+     * Stands for a deployment that is gone: its shards have no primaries, so nothing ever connects.
+     *
+     * @param versions the release of each shard's servers, by the shard's name
+     */
+    public static ServerAccess ofLost(Deployment.Mode mode, Map<String, String> versions) {
+        // Only a cluster is copied differently. The reserved name resolves nowhere.
+        Deployment deployment =
+                Deployment.parse((mode == Deployment.Mode.CLUSTER ? "redis-cluster" : "redis") + "://source.invalid");
+        List<Shard> shards = new ArrayList<>();
+        versions.forEach((name, version) -> {
+            Node lost = new Node(deployment.seeds().get(0), null, null, false, "lost", version, false);
+            shards.add(new Shard(name, List.of(), 0, null, List.of(lost)));
+        });
+        Topology topology = new Topology(0, shards);
+        return onNewLoops(deployment, null, () -> topology, new DeadPrimaryDisconnector(), "lockstep-source", () -> {});
     }
 
     /**
@@ -89,18 +115,19 @@ public final class ServerAccess implements AutoCloseable {
      * it.
      */
     public ServerAccess withOwnLoops(String threadName) {
-        return onNewLoops(deployment, watcher, disconnector, threadName, () -> {});
+        return onNewLoops(deployment, watcher, topology, disconnector, threadName, () -> {});
     }
 
     private static ServerAccess onNewLoops(
             Deployment deployment,
-            TopologyWatcher watcher,
+            @Nullable TopologyWatcher watcher,
+            Supplier<Topology> topology,
             DeadPrimaryDisconnector disconnector,
             String threadName,
             Runnable alsoClose) {
         EventLoops loops = new EventLoops(
                 threadName, Math.min(MAX_LOOPS, Runtime.getRuntime().availableProcessors()));
-        return new ServerAccess(deployment, watcher, disconnector, loops, () -> {
+        return new ServerAccess(deployment, watcher, topology, disconnector, loops, () -> {
             loops.close();
             alsoClose.run();
         });
@@ -108,7 +135,7 @@ public final class ServerAccess implements AutoCloseable {
 
     /** Returns a view that uses the credentials, TLS settings and timeouts of {@code other}. It works until this instance is closed. */
     public ServerAccess withLoginOf(Deployment other) {
-        return new ServerAccess(other, watcher, disconnector, loops, () -> {});
+        return new ServerAccess(other, watcher, topology, disconnector, loops, () -> {});
     }
 
     public Deployment deployment() {
@@ -121,7 +148,7 @@ public final class ServerAccess implements AutoCloseable {
     }
 
     public Topology topology() {
-        return watcher.current();
+        return topology.get();
     }
 
     /** The shards as they are now. Some may have no slots yet. */
@@ -162,12 +189,14 @@ public final class ServerAccess implements AutoCloseable {
 
     /** Whether a server of another deployment answers at this address. */
     public boolean isStray(NodeAddress address) {
-        return watcher.strayAddresses().contains(address);
+        return watcher != null && watcher.strayAddresses().contains(address);
     }
 
     /** Makes the topology check a node again. */
     public void suspect(NodeAddress node, String reason) {
-        watcher.suspect(node, reason);
+        if (watcher != null) {
+            watcher.suspect(node, reason);
+        }
     }
 
     /** How long the topology may list a node as reachable after its last reply. */

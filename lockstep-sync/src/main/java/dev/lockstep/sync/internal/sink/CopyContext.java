@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.sink;
 
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.command.TargetCapabilities;
@@ -16,6 +17,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.KeySlot;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.util.BitSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
@@ -83,6 +85,27 @@ public final class CopyContext {
         this.warnings = warnings;
         this.nanoClock = nanoClock;
         this.wallClockMillis = wallClockMillis;
+    }
+
+    private CopyContext(CopyContext holder, CopyOptions options) {
+        this.target = holder.target;
+        this.timeout = holder.timeout;
+        this.lease = holder.lease;
+        this.fence = holder.fence;
+        this.options = options;
+        this.throttle = holder.throttle;
+        this.warnings = holder.warnings;
+        this.nanoClock = holder.nanoClock;
+        this.wallClockMillis = holder.wallClockMillis;
+        this.facts = holder.facts;
+    }
+
+    /** A context that does one member's work under this context's lease of the whole copy, which must have been acquired. */
+    public CopyContext asMember(Member member, BitSet slots) {
+        return new CopyContext(this, options.with(next -> {
+            next.member = member;
+            next.selection = options.selection.restrictToSlots(slots);
+        }));
     }
 
     public CopyOptions options() {

@@ -6,32 +6,48 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.spool.NoteFile;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
 import io.netty.channel.EventLoop;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Polls a shard's primary for its clock and replication offset, and feeds a {@link PrimaryTimeline}. It runs on an event loop, so it
- * continues while the stream's reader is blocked. Thread-safe.
+ * Polls a shard's primary for its clock and replication offset, and for a copy of a cluster also for its slots. It runs on an event loop,
+ * so it continues while the stream's reader is blocked. Thread-safe.
  */
 public final class PrimaryPoller implements AutoCloseable {
 
     private static final long INTERVAL_MILLIS = 200;
+
+    /** Extra polls are this far apart, or further if they would exceed the rate: the reply grows with the cluster. */
+    private static final long MIN_EXTRA_INTERVAL_MILLIS = 25;
+
+    private static final int MAX_EXTRA_BYTES_PER_MILLI = 100;
     private static final int TICKS_BETWEEN_CONNECTS = 5;
     private static final String CLIENT_NAME = "lockstep-lag";
     private static final RespCommand TIME = RespCommand.of("TIME");
     private static final RespCommand INFO = RespCommand.of("INFO", "replication");
+    private static final RespCommand NODES = RespCommand.of("CLUSTER", "NODES");
 
     private final ServerAccess source;
     private final ServerLinkOpener opener;
     private final String shard;
     private final LongSupplier wallClockMillis;
+    private final LongSupplier nanoClock;
+    private final PrimaryPolls polls;
     private final PrimaryTimeline timeline;
+
+    /** Null unless the polls are those of a copy. */
+    private final @Nullable NoteFile file;
+
+    private final AtomicBoolean isExtraPollDue = new AtomicBoolean();
+    private volatile long extraIntervalMillis = MIN_EXTRA_INTERVAL_MILLIS;
     private final EventLoop loop;
     private volatile boolean closed;
 
@@ -39,6 +55,9 @@ public final class PrimaryPoller implements AutoCloseable {
     private @Nullable ServerLink link;
     private boolean connecting;
     private boolean refusesTime;
+    private long lastPollNanos;
+    private boolean hasUnsavedReply;
+    private String serverVersion = "";
 
     /** The ticks since the last reply or attempt to connect. */
     private int idleTicks = TICKS_BETWEEN_CONNECTS;
@@ -47,19 +66,52 @@ public final class PrimaryPoller implements AutoCloseable {
             ServerAccess source,
             ServerLinkOpener opener,
             String shard,
+            PrimaryPolls polls,
+            @Nullable NoteFile file,
             LongSupplier nanoClock,
             LongSupplier wallClockMillis) {
         this.source = source;
         this.opener = opener;
         this.shard = shard;
         this.wallClockMillis = wallClockMillis;
-        this.timeline = new PrimaryTimeline(nanoClock);
+        this.nanoClock = nanoClock;
+        this.polls = polls;
+        this.timeline = polls.timeline();
+        this.file = file;
         this.loop = source.nextLoop();
         loop.execute(this::tick);
     }
 
     public PrimaryTimeline timeline() {
         return timeline;
+    }
+
+    public PrimaryPolls polls() {
+        return polls;
+    }
+
+    /** Requests a poll before the next regular one. */
+    public void pollSoon() {
+        if (!closed && isExtraPollDue.compareAndSet(false, true)) {
+            loop.execute(this::pollWhenDue);
+        }
+    }
+
+    /** How long {@link #pollSoon} may wait. */
+    public long extraIntervalMillis() {
+        return extraIntervalMillis;
+    }
+
+    private void pollWhenDue() {
+        long waitNanos = lastPollNanos + TimeUnit.MILLISECONDS.toNanos(extraIntervalMillis) - nanoClock.getAsLong();
+        if (link != null && waitNanos > 0) {
+            loop.schedule(this::pollWhenDue, waitNanos, TimeUnit.NANOSECONDS);
+            return;
+        }
+        isExtraPollDue.set(false);
+        if (link != null && !link.isLost() && timeline.replyDelayMillis() == 0) {
+            poll(link);
+        }
     }
 
     private void tick() {
@@ -71,6 +123,13 @@ public final class PrimaryPoller implements AutoCloseable {
         idleTicks++;
         Shard current = source.shard(shard);
         Node primary = current == null ? null : current.primary();
+        if (primary != null && primary.version() != null) {
+            serverVersion = primary.version();
+        }
+        if (file != null && hasUnsavedReply) {
+            hasUnsavedReply = false;
+            file.write(polls.encode(serverVersion, nanoClock.getAsLong(), wallClockMillis.getAsLong()));
+        }
         if (link != null && !isUsable(link, primary)) {
             disconnect();
         }
@@ -109,6 +168,8 @@ public final class PrimaryPoller implements AutoCloseable {
 
     /** Does not wait for earlier replies, so that a slow link is sampled as often as a fast one. */
     private void poll(ServerLink open) {
+        long sentNanos = nanoClock.getAsLong();
+        lastPollNanos = sentNanos;
         timeline.onPollSent();
         long[] serverMillis = {wallClockMillis.getAsLong()};
         if (!refusesTime) {
@@ -120,19 +181,41 @@ public final class PrimaryPoller implements AutoCloseable {
                 }
             });
         }
-        open.sendCommand(INFO, reply -> {
-            if (open == link) {
-                onInfo(reply.primaryPosition(), serverMillis[0]);
-            }
-        });
+        if (file == null || !source.isSharded()) {
+            open.sendCommand(INFO, info -> onReplies(open, info, null, sentNanos, serverMillis[0]));
+        } else {
+            Reply[] info = {Reply.Nil.NIL};
+            open.sendCommand(INFO, reply -> info[0] = reply);
+            open.sendCommand(NODES, nodes -> onReplies(open, info[0], nodes, sentNanos, serverMillis[0]));
+        }
     }
 
-    private void onInfo(@Nullable Position position, long serverMillis) {
+    private void onReplies(ServerLink open, Reply info, @Nullable Reply nodes, long sentNanos, long serverMillis) {
+        if (open != link) {
+            return;
+        }
         idleTicks = 0;
-        if (position == null) {
+        Position position = info.primaryPosition();
+        if (position == null || (nodes != null && !recordSlots(position, sentNanos, nodes))) {
             disconnect();
         } else {
             timeline.onReply(position, serverMillis);
+            hasUnsavedReply = true;
+        }
+    }
+
+    private boolean recordSlots(Position position, long sentNanos, Reply nodes) {
+        String text = nodes.string();
+        if (text == null || nodes instanceof Reply.Failure) {
+            return false;
+        }
+        extraIntervalMillis = Math.min(
+                INTERVAL_MILLIS, Math.max(MIN_EXTRA_INTERVAL_MILLIS, text.length() / MAX_EXTRA_BYTES_PER_MILLI));
+        try {
+            polls.slots().record(position, sentNanos, text);
+            return true;
+        } catch (IllegalArgumentException e) {
+            return false; // the copy's own query of the slots reports it
         }
     }
 

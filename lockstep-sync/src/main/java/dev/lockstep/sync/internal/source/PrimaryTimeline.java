@@ -1,7 +1,11 @@
 package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
+import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Position;
+import java.io.DataInput;
+import java.io.DataOutput;
+import java.io.IOException;
 import java.util.ArrayDeque;
 import java.util.Iterator;
 import java.util.Map;
@@ -10,6 +14,7 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +24,9 @@ import org.jspecify.annotations.Nullable;
 public final class PrimaryTimeline {
 
     private static final int MAX_ENTRIES = 4_096;
+
+    /** So many of the latest entries are saved, and about as many of the others. */
+    private static final int SAVED_ENTRIES = 128;
 
     /** A reply that is this late may be queued behind writes, so the wait counts as lag. */
     public static final long OVERDUE_MILLIS = 1_000;
@@ -31,8 +39,8 @@ public final class PrimaryTimeline {
      */
     public record Sample(Position position, long sentNanos, long serverMillis) {}
 
-    /** The first and the last poll that returned one offset. */
-    private record Span(Sample first, Sample last) {}
+    /** The first and the last poll that returned one offset, and when the first was answered. */
+    private record Span(Sample first, Sample last, long answeredNanos) {}
 
     private final LongSupplier nanoClock;
     private final TreeMap<Long, Span> spansByOffset = new TreeMap<>();
@@ -54,7 +62,18 @@ public final class PrimaryTimeline {
 
     /** Records the reply to the oldest unanswered poll. */
     public synchronized void onReply(Position position, long serverMillis) {
-        Sample sample = new Sample(position, unansweredNanos.remove(), serverMillis);
+        record(new Sample(position, unansweredNanos.remove(), serverMillis));
+    }
+
+    /** Records the end of the stream of a shard that has dissolved. */
+    public synchronized void onDissolved(Position end) {
+        Sample previous = lastSampleUpTo(end.offset());
+        record(new Sample(end, nanoClock.getAsLong(), previous == null ? 0 : previous.serverMillis()));
+    }
+
+    private void record(Sample sample) {
+        Position position = sample.position();
+        long serverMillis = sample.serverMillis();
         // Higher offsets were lost in a failover or a restart.
         NavigableMap<Long, Span> replaced = spansByOffset.tailMap(position.offset(), true);
         Sample first =
@@ -67,8 +86,10 @@ public final class PrimaryTimeline {
         }
         stalledSinceNanos = null;
         lastReplyNanos = nanoClock.getAsLong();
+        Span same = spansByOffset.get(position.offset());
+        long answeredNanos = same != null && same.last().position().equals(position) ? same.answeredNanos() : lastReplyNanos;
         replaced.clear();
-        spansByOffset.put(position.offset(), new Span(first, sample));
+        spansByOffset.put(position.offset(), new Span(first, sample, answeredNanos));
         if (spansByOffset.size() > MAX_ENTRIES) {
             halveResolution();
         }
@@ -131,6 +152,32 @@ public final class PrimaryTimeline {
         return entry == null ? null : entry.getValue().last();
     }
 
+    /** A time before which a stream, up to this offset, has every write of the primary; null if no poll shows one. */
+    public @Nullable Long completeBeforeNanos(Generation generation, long offset) {
+        Sample reached = lastSampleUpTo(offset);
+        // A primary that has restarted counts its offsets from an earlier point.
+        return reached != null
+                        && generation.hasPassed(reached.position().replicationId(), reached.position().offset())
+                ? (Long) reached.sentNanos()
+                : null;
+    }
+
+    /** A time by which the write at this offset had run; null if no poll has reached the offset. */
+    public synchronized @Nullable Long ranBeforeNanos(long offset) {
+        Map.Entry<Long, Span> entry = spansByOffset.ceilingEntry(offset);
+        return entry == null ? null : (Long) entry.getValue().answeredNanos();
+    }
+
+    /** The earliest known position that includes every write up to this time; null if no later poll was answered. */
+    public synchronized @Nullable Position positionAfter(long nanos) {
+        return spansByOffset.values().stream()
+                .map(Span::last)
+                .filter(sample -> sample.sentNanos() - nanos > 0)
+                .map(Sample::position)
+                .findFirst()
+                .orElse(null);
+    }
+
     /** As {@link ArrivalTimes#partAt}, but with the time bounded by the primary's clock at the polls before and after the write. */
     public synchronized ArrivalTimes.Part partAt(long offset, ArrivalTimes arrivals) {
         ArrivalTimes.Part part = arrivals.partAt(offset);
@@ -145,6 +192,34 @@ public final class PrimaryTimeline {
                 : new ArrivalTimes.Part(
                         Math.min(part.endOffset(), next.getKey()),
                         OptionalLong.of(Math.min(millis, next.getValue().first().serverMillis())));
+    }
+
+    /** @param toMillis converts monotonic nanoseconds to milliseconds since 1970, and may round up */
+    synchronized void writeTo(DataOutput out, LongUnaryOperator toMillis) throws IOException {
+        int left = spansByOffset.size();
+        int step = left / SAVED_ENTRIES + 1;
+        int index = 0;
+        for (Span span : spansByOffset.values()) {
+            if (left-- <= SAVED_ENTRIES || index++ % step == 0) {
+                out.writeBoolean(true);
+                out.writeUTF(span.last().position().replicationId());
+                out.writeLong(span.last().position().offset());
+                // Widened by the error of the conversion.
+                out.writeLong(toMillis.applyAsLong(span.last().sentNanos()) - 1);
+                out.writeLong(span.last().serverMillis());
+                out.writeLong(toMillis.applyAsLong(span.answeredNanos()) + 1);
+            }
+        }
+        out.writeBoolean(false);
+    }
+
+    /** The opposite of {@link #writeTo}. */
+    synchronized void readFrom(DataInput in, LongUnaryOperator toNanos) throws IOException {
+        while (in.readBoolean()) {
+            Sample sample = new Sample(
+                    new Position(in.readUTF(), in.readLong()), toNanos.applyAsLong(in.readLong()), in.readLong());
+            spansByOffset.put(sample.position().offset(), new Span(sample, sample, toNanos.applyAsLong(in.readLong())));
+        }
     }
 
     /** Drops what only concerns lower offsets. */

@@ -44,7 +44,14 @@ public final class PsyncSourceFactory {
 
     /** Starts to poll the offset of a shard's primary. The caller closes the poller. */
     public PrimaryPoller pollPrimary(String shard) {
-        return new PrimaryPoller(source, opener, shard, nanoClock, settings.wallClockMillis());
+        return new PrimaryPoller(
+                source, opener, shard, PrimaryPolls.empty(nanoClock), null, nanoClock, settings.wallClockMillis());
+    }
+
+    /** As {@link #pollPrimary(String)}, for a copy: it also polls a cluster's slots, and saves the results in the spool. */
+    public PrimaryPoller pollPrimary(String shard, PrimaryPolls polls, Spool spool) {
+        return new PrimaryPoller(
+                source, opener, shard, polls, spool.pollsFile(), nanoClock, settings.wallClockMillis());
     }
 
     /** False also for a shard that has left, or whose only node has become a replica. */

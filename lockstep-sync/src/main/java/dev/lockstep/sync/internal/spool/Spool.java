@@ -7,6 +7,7 @@ import dev.lockstep.topology.internal.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -45,6 +46,7 @@ public final class Spool implements AutoCloseable {
     private final Shared shared;
     private final ExecutorService housekeeping;
     private final FolderLock lock;
+    private final NoteFile pollsFile;
     private final List<String> recoveryWarnings = new ArrayList<>();
 
     // Guarded by this.
@@ -59,6 +61,7 @@ public final class Spool implements AutoCloseable {
     private Spool(Path folder, SpoolLimits limits, FolderLock lock) {
         this.folder = folder;
         this.lock = lock;
+        this.pollsFile = new NoteFile(folder.resolve("polls"));
         this.housekeeping = Executors.newSingleThreadExecutor(task -> {
             Thread thread = new Thread(task, "lockstep-spool");
             thread.setDaemon(true);
@@ -113,14 +116,17 @@ public final class Spool implements AutoCloseable {
         }
     }
 
-    private void recover() throws IOException {
-        List<Path> folders;
+    /** The latest comes first. */
+    private static List<Path> generationFolders(Path folder) throws IOException {
         try (Stream<Path> all = Files.list(folder)) {
-            folders = all.filter(path -> path.getFileName().toString().matches(FOLDER_PREFIX + "\\d{6}"))
+            return all.filter(path -> path.getFileName().toString().matches(FOLDER_PREFIX + "\\d{6}"))
                     .sorted(Comparator.<Path>naturalOrder().reversed())
                     .toList();
         }
-        for (Path candidate : folders) {
+    }
+
+    private void recover() throws IOException {
+        for (Path candidate : generationFolders(folder)) {
             if (lastGenerationNumber == 0) {
                 lastGenerationNumber =
                         Integer.parseInt(candidate.getFileName().toString().substring(FOLDER_PREFIX.length()));
@@ -160,6 +166,26 @@ public final class Spool implements AutoCloseable {
 
     public Path folder() {
         return folder;
+    }
+
+    /** Holds what the polls of the shard's primary have shown. */
+    public NoteFile pollsFile() {
+        return pollsFile;
+    }
+
+    /** Whether the spool in a folder has followed this replication ID. It changes nothing, and takes no lock. */
+    public static boolean hasFollowed(Path folder, String replicationId) throws IOException {
+        for (Path generation : generationFolders(folder)) {
+            try {
+                if (SpoolRecord.read(generation).lineage().stream()
+                        .anyMatch(section -> section.replicationId().equals(replicationId))) {
+                    return true;
+                }
+            } catch (NoSuchFileException e) {
+                // It is being created or removed.
+            }
+        }
+        return false;
     }
 
     /** The generation to continue; null if there is none. */
@@ -232,6 +258,7 @@ public final class Spool implements AutoCloseable {
                     generation.close();
                 }
             }
+            pollsFile.close();
             lock.close();
         } catch (IOException e) {
             throw new OperatorNeededException("Cannot close the spool directory " + folder + ": " + e, e);

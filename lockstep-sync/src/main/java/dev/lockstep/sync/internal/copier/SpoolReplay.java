@@ -1,0 +1,42 @@
+package dev.lockstep.sync.internal.copier;
+
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyRecord;
+import dev.lockstep.sync.internal.sink.SlotAssignment;
+import java.util.BitSet;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Applies the spools that a dead process has left, without the source. A promotion uses it. Confined to one thread. */
+public interface SpoolReplay extends AutoCloseable {
+
+    /**
+     * The spools that were found for a copy.
+     *
+     * @param unappliedBytes about how much of them the target lacks
+     * @param missingSlots the slots of the shards that have no spool which continues the target's data
+     * @param problems why spools of this copy cannot be used, as sentences for the operator
+     */
+    record Found(int count, long unappliedBytes, BitSet missingSlots, List<String> problems) {}
+
+    /**
+     * @param problem why it has stopped early; empty if all is applied that can be without the source
+     */
+    record Result(long unappliedBytes, String problem) {}
+
+    /** Finds and locks the spools of a copy's shards. Call it once. */
+    Found open(CopyRecord copy);
+
+    /**
+     * Applies what {@link #open} has found.
+     *
+     * @param context holds the target's lease
+     * @param assignment null unless members have shared the copy
+     */
+    Result apply(CopyContext context, @Nullable SlotAssignment assignment, Consumer<String> progress)
+            throws InterruptedException;
+
+    @Override
+    void close();
+}

@@ -1,0 +1,104 @@
+package dev.lockstep.sync.internal.promotion;
+
+import dev.lockstep.sync.internal.copier.SpoolReplay;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyRecord;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.sink.SlotAssignment;
+import dev.lockstep.topology.SlotRange;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+
+/** The step of a promotion that applies the spool directories which the operator has named. Confined to one thread. */
+final class DeadSpools implements AutoCloseable {
+
+    private static final String WITHOUT_WRITES = "to promote the target without the buffered writes, which are then lost";
+
+    private final List<Path> directories;
+    private final SpoolReplay replay;
+    private final List<String> warnings = new ArrayList<>();
+    private boolean hasSpools;
+    private long unappliedBytes;
+
+    DeadSpools(List<Path> directories, SpoolReplay replay) {
+        this.directories = directories;
+        this.replay = replay;
+    }
+
+    /**
+     * Looks for the copy's spools, and returns the refusals. A promotion cannot be undone, so a directory that was meant to have some
+     * and has none is refused.
+     */
+    List<String> open(CopyRecord copy, CopyProcesses processes) {
+        if (processes.areAllAnswering() || copy.shards().stream().allMatch(ShardRecord::isKeywise)) {
+            return List.of(); // a copy key by key has no spool
+        }
+        if (directories.isEmpty()) {
+            warnings.add("A sync process is not running, so the writes that it had buffered are left out. To apply them,"
+                    + " give its spool directory with --spool");
+            return List.of();
+        }
+        SpoolReplay.Found found = replay.open(copy);
+        hasSpools = found.count() > 0;
+        unappliedBytes = found.unappliedBytes();
+        if (!hasSpools) {
+            String problem = found.problems().isEmpty()
+                    ? "There are no buffered writes that continue the target's data in "
+                            + directories.stream().map(Path::toString).collect(Collectors.joining(" or "))
+                            + ". Give the directory that sync had as its --spool, which by default is lockstep-spool in its"
+                            + " working directory"
+                    : found.problems().get(0);
+            return List.of(problem + ". Or leave out --spool " + WITHOUT_WRITES);
+        }
+        if (!found.missingSlots().isEmpty()) {
+            warnings.add("The spool directory has no buffered writes for slots "
+                    + SlotRange.text(SlotRange.of(found.missingSlots()))
+                    + ". Only a sync process that is still running can apply those");
+            warnings.addAll(found.problems());
+        }
+        return List.of();
+    }
+
+    /**
+     * Returns the refusals.
+     *
+     * @param context holds the lease
+     * @param node the owner of slot 0
+     */
+    List<String> apply(CopyContext context, ServerConnection node, boolean acceptsIncomplete, Consumer<String> progress)
+            throws RetryLaterException, InterruptedException {
+        if (!hasSpools) {
+            return List.of();
+        }
+        progress.accept("Applying the writes that sync has left in its spool directory ...");
+        SpoolReplay.Result result =
+                replay.apply(context, SlotAssignment.read(node, context.metadataKeys()), progress);
+        unappliedBytes = result.unappliedBytes();
+        return result.problem().isEmpty() || acceptsIncomplete
+                ? List.of()
+                : List.of("Cannot apply the writes buffered in the spool directory: " + result.problem()
+                        + ". Fix the cause and run this command again, or add --accept-incomplete " + WITHOUT_WRITES);
+    }
+
+    boolean hasSpools() {
+        return hasSpools;
+    }
+
+    long unappliedBytes() {
+        return unappliedBytes;
+    }
+
+    List<String> warnings() {
+        return warnings;
+    }
+
+    @Override
+    public void close() {
+        replay.close();
+    }
+}

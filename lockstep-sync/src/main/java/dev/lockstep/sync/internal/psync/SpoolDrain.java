@@ -1,0 +1,290 @@
+package dev.lockstep.sync.internal.psync;
+
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.SyncListener;
+import dev.lockstep.sync.internal.copier.CopyEvents;
+import dev.lockstep.sync.internal.copier.CopyThread;
+import dev.lockstep.sync.internal.copier.SourceCopier;
+import dev.lockstep.sync.internal.copier.SpoolReplay;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.server.PsyncName;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.sink.CopyContext;
+import dev.lockstep.sync.internal.sink.CopyRecord;
+import dev.lockstep.sync.internal.sink.DeploymentIdentity;
+import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.sink.SlotAssignment;
+import dev.lockstep.sync.internal.source.AbandonmentWatcher;
+import dev.lockstep.sync.internal.source.PrimaryPolls;
+import dev.lockstep.sync.internal.source.PsyncSourceFactory;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.spool.SpoolLimits;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.FileText;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.FileVisitOption;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Runs the copies of a dead process on its spools, as that process would have during a promotion's drain. Confined to one thread. */
+public final class SpoolDrain implements SpoolReplay {
+
+    private static final long POLL_MILLIS = 50;
+    private static final Duration STALL_TIMEOUT = Duration.ofSeconds(12);
+    private static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
+
+    /** A directory has a folder for each copy, which has one for each shard. */
+    private static final int SEARCH_DEPTH = 2;
+
+    private record ShardSpool(Spool spool, Generation generation, PrimaryPolls.Saved saved) {}
+
+    private final List<Path> directories;
+    private final LongSupplier nanoClock;
+    private final LongSupplier wallClockMillis;
+    private final Map<Integer, ShardSpool> spools = new HashMap<>();
+    private CopyRecord copy = CopyRecord.EMPTY;
+
+    /** @param directories each is the spool directory of a process */
+    public SpoolDrain(List<Path> directories, LongSupplier nanoClock, LongSupplier wallClockMillis) {
+        this.directories = directories;
+        this.nanoClock = nanoClock;
+        this.wallClockMillis = wallClockMillis;
+    }
+
+    @Override
+    public Found open(CopyRecord stored) {
+        copy = stored;
+        long bytes = 0;
+        BitSet missingSlots = new BitSet();
+        List<String> problems = new ArrayList<>();
+        for (ShardRecord record : stored.shards()) {
+            for (Path directory : directories) {
+                try {
+                    for (Path folder : foldersOf(record, directory)) {
+                        openIfFurther(record, folder);
+                    }
+                } catch (IOException e) {
+                    problems.add("Cannot read the spool directory " + directory + ": " + FileText.describeFailure(e));
+                } catch (UncheckedIOException e) {
+                    problems.add("Cannot read the spool directory " + directory + ": " + FileText.describeWithPath(e.getCause()));
+                } catch (OperatorNeededException e) {
+                    problems.add(String.valueOf(e.getMessage()).replaceFirst("\\.$", ""));
+                }
+            }
+            ShardSpool found = spools.get(record.shardNumber());
+            if (found == null) {
+                missingSlots.or(SlotRange.toSet(record.slots()));
+            } else {
+                bytes += found.generation.endOffset() - record.offset();
+            }
+        }
+        return new Found(spools.size(), bytes, missingSlots, problems.stream().distinct().toList());
+    }
+
+    private static List<Path> foldersOf(ShardRecord record, Path directory) throws IOException {
+        String name = PsyncCopier.spoolName(record.shardNumber());
+        List<Path> folders = new ArrayList<>();
+        try (Stream<Path> all = Files.walk(directory, SEARCH_DEPTH, FileVisitOption.FOLLOW_LINKS)) {
+            for (Path folder : all.filter(path -> path.endsWith(name)).toList()) {
+                if (Spool.hasFollowed(folder, record.replicationId())) {
+                    folders.add(folder);
+                }
+            }
+        }
+        return folders;
+    }
+
+    /** A process that was restarted with other addresses has left an older spool. */
+    private void openIfFurther(ShardRecord record, Path folder) throws IOException {
+        ShardSpool best = spools.get(record.shardNumber());
+        if (best != null && Files.isSameFile(best.spool.folder(), folder)) {
+            return;
+        }
+        Spool spool = Spool.open(folder, SpoolLimits.of(Long.MAX_VALUE / 2));
+        Spool unused = spool;
+        try {
+            Generation generation = spool.current();
+            if (generation != null
+                    && continuesTarget(record, generation)
+                    && (best == null || generation.endOffset() > best.generation.endOffset())) {
+                PrimaryPolls.Saved saved =
+                        PrimaryPolls.decode(spool.pollsFile().read(), nanoClock, wallClockMillis.getAsLong());
+                spools.put(record.shardNumber(), new ShardSpool(spool, generation, saved));
+                unused = best == null ? null : best.spool;
+            }
+        } finally {
+            if (unused != null) {
+                unused.close();
+            }
+        }
+    }
+
+    /** A new full copy would need the source for its checks. */
+    private static boolean continuesTarget(ShardRecord record, Generation generation) {
+        ResumeDecision decision = ResumeDecision.of(
+                record,
+                new ResumeDecision.SpoolState(
+                        generation.contains(record.replicationId(), record.offset()),
+                        generation.snapshot() == null ? null : generation.id(),
+                        false),
+                false);
+        return decision == ResumeDecision.CONTINUE_STREAM || decision == ResumeDecision.RESUME_SNAPSHOT;
+    }
+
+    @Override
+    public Result apply(CopyContext context, @Nullable SlotAssignment assignment, Consumer<String> progress)
+            throws InterruptedException {
+        long bytes = 0;
+        String problem = "";
+        for (Member member : assignment == null ? List.of(Member.ONLY) : assignment.members()) {
+            List<ShardRecord> records = copy.shards().stream()
+                    .filter(record -> member.owns(record.shardNumber()))
+                    .toList();
+            if (records.stream().anyMatch(record -> spools.containsKey(record.shardNumber()))) {
+                Result result = drain(
+                        records,
+                        assignment == null ? context : context.asMember(member, assignment.slotsOf(member)),
+                        progress);
+                bytes += result.unappliedBytes();
+                problem = problem.isEmpty() ? result.problem() : problem;
+            }
+        }
+        return new Result(bytes, problem);
+    }
+
+    private Result drain(List<ShardRecord> records, CopyContext context, Consumer<String> progress)
+            throws InterruptedException {
+        Map<String, String> versions = new LinkedHashMap<>();
+        SlotCoverage coverage = new SlotCoverage();
+        for (ShardRecord record : records) {
+            ShardSpool found = spools.get(record.shardNumber());
+            versions.put(nameOf(record), found == null ? "" : found.saved.serverVersion());
+            coverage.addShard(record.shardNumber(), nameOf(record), heldSlots(record, records));
+        }
+        context.memory().setShardCount(records.size());
+        context.libraries().expectShards(coverage.shardNames().keySet());
+        List<ShardCopy> copies = new ArrayList<>();
+        try (ServerAccess source = ServerAccess.ofLost(sourceMode(records), versions);
+                AbandonmentWatcher abandonment = AbandonmentWatcher.start(source, "sync", nanoClock)) {
+            PsyncSourceFactory psync = new PsyncSourceFactory(source, PsyncName.DEFAULT, nanoClock, wallClockMillis);
+            try {
+                for (ShardRecord record : records) {
+                    ShardSpool found = spools.remove(record.shardNumber());
+                    if (found != null) {
+                        String name = nameOf(record);
+                        ShardReceiver receiver = new ShardReceiver(
+                                found.spool,
+                                psync.pollPrimary(name, found.saved.polls(), found.spool),
+                                listener -> psync.create(name, found.spool, listener));
+                        receiver.setSuspended(true);
+                        copies.add(new ShardCopy(
+                                record.shardNumber(),
+                                name,
+                                source,
+                                abandonment,
+                                receiver,
+                                context,
+                                new CopyEvents(SyncListener.NONE),
+                                new SnapshotCheckBarrier(),
+                                source.isSharded() ? coverage : null));
+                    }
+                }
+                copies.forEach(ShardCopy::start);
+                return awaitDrained(copies, progress);
+            } finally {
+                CopyThread.stopAll(copies, context.timeout());
+                ShardCopy.releaseAll(copies);
+            }
+        }
+    }
+
+    private static String nameOf(ShardRecord record) {
+        return Integer.toString(record.shardNumber());
+    }
+
+    /** After a migration, the records of both shards list a slot for a while. The one that has claimed it last holds it. */
+    private BitSet heldSlots(ShardRecord record, List<ShardRecord> records) {
+        BitSet slots = SlotRange.toSet(record.slots());
+        for (ShardRecord other : records) {
+            if (!other.equals(record)) {
+                SlotRange.toSet(other.slots()).stream()
+                        .filter(slot -> slots.get(slot) && (owns(other, slot) || !owns(record, slot)))
+                        .forEach(slots::clear);
+            }
+        }
+        return slots;
+    }
+
+    private boolean owns(ShardRecord record, int slot) {
+        ShardSpool found = spools.get(record.shardNumber());
+        return found != null && found.saved.polls().slots().ownedSlots().get(slot);
+    }
+
+    /** Records of format 1 do not name it. */
+    private Deployment.Mode sourceMode(List<ShardRecord> records) {
+        DeploymentIdentity source = copy.source();
+        if (source != null) {
+            return source.mode();
+        }
+        return records.size() > 1 ? Deployment.Mode.CLUSTER : Deployment.Mode.STANDALONE;
+    }
+
+    private Result awaitDrained(List<ShardCopy> copies, Consumer<String> progress) throws InterruptedException {
+        long lastProgressNanos = nanoClock.getAsLong();
+        long lastReportNanos = lastProgressNanos;
+        while (true) {
+            Thread.sleep(POLL_MILLIS);
+            SourceCopier.Backlog backlog =
+                    copies.stream().map(ShardCopy::backlog).reduce(SourceCopier.Backlog.NONE, SourceCopier.Backlog::plus);
+            long nowNanos = nanoClock.getAsLong();
+            if (backlog.isDrained()) {
+                return new Result(backlog.bytes(), "");
+            }
+            if (backlog.isAdvancing()) {
+                lastProgressNanos = nowNanos;
+            } else if (nowNanos - lastProgressNanos > STALL_TIMEOUT.toNanos()) {
+                return new Result(backlog.bytes(), describeStall(copies));
+            }
+            if (nowNanos - lastReportNanos > REPORT_INTERVAL.toNanos()) {
+                lastReportNanos = nowNanos;
+                progress.accept(String.format(Locale.ROOT, "%,d bytes left ...", backlog.bytes()));
+            }
+        }
+    }
+
+    private static String describeStall(List<ShardCopy> copies) {
+        ShardCopy stalled = copies.stream()
+                .filter(each -> !each.backlog().isDrained())
+                .max(Comparator.comparingLong(each -> each.backlog().bytes()))
+                .orElse(copies.get(0));
+        try {
+            stalled.throwIfFailed();
+            return "source shard " + stalled.shard() + ": " + stalled.progress().problem();
+        } catch (SyncException e) {
+            return String.valueOf(e.getMessage());
+        }
+    }
+
+    @Override
+    public void close() {
+        spools.values().forEach(found -> found.spool.close());
+        spools.clear();
+    }
+}
