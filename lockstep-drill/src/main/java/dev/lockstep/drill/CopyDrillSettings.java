@@ -137,13 +137,20 @@ public record CopyDrillSettings(
 
     public CopyDrillSettings {
         DrillSettings.require(members >= 1 && members <= 8, "--members must be between 1 and 8, but was " + members);
+        boolean fitsVariants = source == null
+                && target == null
+                && (faults.equals(CopyFault.defaults()) || faults.equals(Set.of(CopyFault.RESHARD_AND_PROMOTE)));
         DrillSettings.require(
-                members == 1
-                        || (changes == null && source == null && target == null && faults.equals(CopyFault.defaults())),
-                "--members cannot be combined with --source, --target, --faults or --without-psync");
+                members == 1 || (changes == null && fitsVariants),
+                "--members cannot be combined with --source, --target, --faults or --without-psync"
+                        + ", except for --faults reshard-and-promote");
         DrillSettings.require(
-                changes == null || (source == null && target == null && faults.equals(CopyFault.defaults())),
-                "--without-psync cannot be combined with --source, --target or --faults");
+                changes == null || fitsVariants,
+                "--without-psync cannot be combined with --source, --target or --faults"
+                        + ", except for --faults reshard-and-promote");
+        DrillSettings.require(
+                !faults.containsAll(Set.of(CopyFault.RESHARD_AND_PROMOTE, CopyFault.EXCHANGE_SOURCE)),
+                "The faults reshard-and-promote and exchange-source cannot be combined");
         DrillSettings.require(
                 CopyFault.all().containsAll(faults),
                 "Unsupported fault: expected any of " + EnumIds.list(CopyFault.all()) + ", but got "
@@ -255,6 +262,11 @@ public record CopyDrillSettings(
      */
     public CopyDrillSettings withMembers(int count) {
         return new CopyDrillSettings(source, target, seed, duration, faults, rate, keys, serverBin, changes, count);
+    }
+
+    /** Whether the drill ends with a promotion instead of a cut-over. */
+    public boolean promotes() {
+        return faults.contains(CopyFault.RESHARD_AND_PROMOTE);
     }
 
     private Set<CopyFault> defaultFaults() {

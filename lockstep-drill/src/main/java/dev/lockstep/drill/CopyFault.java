@@ -45,7 +45,9 @@ public enum CopyFault {
     SLOW_SOURCE_LINK("network delay between the source and the sync process"),
     PAUSE_TARGET("target primaries: paused, so that pending writes accumulate on disk"),
     SLOW_TARGET_LINK("network delay between the sync process and the target"),
-    STOP_COPIER("sync process: killed with SIGKILL, restarted a few seconds later");
+    STOP_COPIER("sync process: killed with SIGKILL, restarted a few seconds later"),
+    /** Ends the drill, in place of the cut-over. */
+    RESHARD_AND_PROMOTE("source: all servers killed during a resharding, and the target promoted");
 
     private static final String ALL_ID = "all";
     private static final String DEFAULTS_ID = "usual";
@@ -89,7 +91,7 @@ public enum CopyFault {
 
     /**
      * Reads a list such as {@code kill-copier,kill-source}, or {@code all}. In a list, {@code usual} stands for the default faults.
-     * Atomic migrations must be named, since they need a newer server.
+     * Atomic migrations must be named, since they need a newer server, and so must the promotion, since it ends the drill.
      *
      * @throws IllegalArgumentException if a name is unknown; the message lists the known ones
      */
@@ -97,6 +99,7 @@ public enum CopyFault {
         if (list.strip().equals(ALL_ID)) {
             Set<CopyFault> onAnyServer = all();
             onAnyServer.removeAll(EnumSet.range(ATOMIC_SOURCE_MOVE, CANCELLED_TARGET_MOVE));
+            onAnyServer.remove(RESHARD_AND_PROMOTE);
             return onAnyServer;
         }
         Set<CopyFault> faults = EnumSet.noneOf(CopyFault.class);

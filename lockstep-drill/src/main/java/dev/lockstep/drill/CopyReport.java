@@ -28,6 +28,11 @@ public final class CopyReport {
                     + " checked against the acknowledged writes, unless the source may have lost some of them during a"
                     + " fault.";
 
+    private static final String PROMOTION_EXPLANATION =
+            "VALID: no key left the target while its slot moved, the promotion succeeded, and each key of the moved slots has"
+                    + " every write before the time that the promotion reported. INVALID: one of these checks failed, or sync"
+                    + " exited with an error; see the evidence below. UNKNOWN: a fault could not be injected.";
+
     private static final String REPRODUCIBILITY_NOTE =
             "The seed determines the network latencies, the fault schedule and every write. Server and process"
                     + " timing is not deterministic, so two runs can differ.";
@@ -42,7 +47,7 @@ public final class CopyReport {
         addTiles(page, result);
         page.setPicture(CopyPicture.render(result), faultRows(result));
         addLegend(page);
-        page.setResults(findingRows(result), VERDICT_EXPLANATION);
+        page.setResults(findingRows(result), result.settings().promotes() ? PROMOTION_EXPLANATION : VERDICT_EXPLANATION);
         addEvidence(page, result);
         page.setRepeatCommand(result.settings().command(), REPRODUCIBILITY_NOTE);
         addSettings(page, result);
@@ -91,7 +96,7 @@ public final class CopyReport {
         String catchUpText = figures.caughtUpMillis() < 0 ? "never" : figures.caughtUpMillis() + " ms";
         CopyResult.CutOver cutOver = result.cutOver();
         String downtimeText = cutOver == null || !cutOver.done()
-                ? "not completed"
+                ? (result.settings().promotes() ? "no cut-over" : "not completed")
                 : Formats.millis(cutOver.down().toNanos());
         page.addTile(
                 "After the faults",

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * @param restarts the last output of each copier that exited before it began to copy, for example during a failover
  * @param samples the progress of the copy over time
  * @param findings the result of each judge
- * @param cutOver the cut-over that ended the drill; null if none was requested
+ * @param cutOver the cut-over that ended the drill; null if a promotion ended it
  */
 public record CopyResult(
         CopyDrillSettings settings,
@@ -198,7 +198,11 @@ public record CopyResult(
                 + (kills.isEmpty() ? "" : " (" + killsInFullCopy() + " during the full copy)");
         return switch (verdict.kind()) {
             case VALID ->
-                "Sync from " + route + ": the target matches the source (" + Plural.of(figures.keys(), "key")
+                "Sync from " + route + ": "
+                        + (settings.promotes()
+                                ? "the promoted target has every write before the reported times ("
+                                : "the target matches the source (")
+                        + Plural.of(figures.keys(), "key")
                         + ") after " + summary + ".";
             case INVALID ->
                 "Sync from " + route + " failed its checks after " + summary + ". First failure: " + firstReason()

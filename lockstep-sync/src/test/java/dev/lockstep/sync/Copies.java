@@ -6,11 +6,16 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.Deployment;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 
 /** How tests begin a copy, and wait until it is in step. */
@@ -74,6 +79,23 @@ final class Copies {
                 writer.send("SET", prefix + i, "x".repeat(bytes));
             }
         }
+    }
+
+    /** Waits until a later write, to this key, is in the spool. Killing the source loses what it has not sent yet. */
+    static void awaitSpooled(LocalServer primary, String key, Path spool) {
+        Awaitility.await().atMost(Duration.ofSeconds(60)).until(() -> {
+            primary.command("SET", key, "1");
+            try (Stream<Path> files = Files.walk(spool)) {
+                for (Path file : files.filter(Files::isRegularFile).toList()) {
+                    if (Files.readString(file, StandardCharsets.ISO_8859_1).contains(key)) {
+                        return true;
+                    }
+                }
+                return false;
+            } catch (NoSuchFileException | UncheckedIOException e) {
+                return false; // a file was replaced meanwhile
+            }
+        });
     }
 
     /** How many keys begin so. */

@@ -59,23 +59,6 @@ class PromotionIT {
         return sync;
     }
 
-    /** Waits until a later write is in the spool. Killing the source loses what it has not sent yet. */
-    private void awaitSpooled(LocalDeployment source) {
-        await().atMost(BOUND).until(() -> {
-            source.primary().command("SET", "spooled-marker", "1");
-            try (Stream<Path> files = Files.walk(spool)) {
-                for (Path file : files.filter(Files::isRegularFile).toList()) {
-                    if (Files.readString(file, StandardCharsets.ISO_8859_1).contains("spooled-marker")) {
-                        return true;
-                    }
-                }
-                return false;
-            } catch (NoSuchFileException | UncheckedIOException e) {
-                return false; // a file was replaced meanwhile
-            }
-        });
-    }
-
     /** Three commands for each number. Valkey's deletions need the source's slots to be told from a migration's cleanup. */
     private static void write(LocalDeployment source, int count) {
         try (Writer writer = new Writer(source)) {
@@ -385,14 +368,15 @@ class PromotionIT {
     @Tag("long")
     @Test
     void aSpoolThatNeedsTheSourceIsRefusedUnlessItIsAccepted() throws InterruptedException {
-        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
+        try (LocalDeployment source = LocalRedis.cluster().replicas(0).config("rename-command", "APPEND renamed").start();
                 LocalDeployment target = LocalRedis.standalone().start();
                 Sync sync = takingOrders(
                         Copies.inStep(Copies.slow(source, target, spool).keysPerSecond(3_000), BOUND),
                         source,
                         target)) {
             write(source, 10_000);
-            source.primary(0).command("FLUSHALL"); // sync asks which slots that has emptied
+            source.primary(0).command("renamed", "{1bz}", "x"); // sync asks which command that is
+            Copies.awaitSpooled(source.primary(0), "{1bz}spooled-marker", spool);
             await().atMost(BOUND).until(() -> hasGrace(target));
             source.servers().forEach(LocalServer::kill);
             Promotion promotion = Promotion.of(at(target));
@@ -526,7 +510,7 @@ class PromotionIT {
             target.primary().command("CONFIG", "SET", setting, value);
             Copies.fill(source, "key:", 1_000, 10_000);
             Copies.awaitTrouble(sync, BOUND, error);
-            awaitSpooled(source);
+            Copies.awaitSpooled(source.primary(), "spooled-marker", spool);
             source.primary().kill();
             Promotion promotion = Promotion.of(at(target)).acceptIncomplete(true);
 

@@ -16,6 +16,7 @@ import java.util.stream.IntStream;
 final class Copiers implements AutoCloseable {
 
     private final List<Copier> all;
+    private final Path folder;
     private final AtomicIntegerArray discardedSpoolCounts;
 
     /**
@@ -33,6 +34,7 @@ final class Copiers implements AutoCloseable {
             Path folder,
             Runnable onStateReported,
             Consumer<Copier.Exit> onExit) {
+        this.folder = folder;
         this.discardedSpoolCounts = new AtomicIntegerArray(count);
         this.all = IntStream.range(0, count)
                 .mapToObj(index -> new Copier(
@@ -40,16 +42,20 @@ final class Copiers implements AutoCloseable {
                         () -> List.of(
                                 sourceUri.get(),
                                 targetUri,
-                                spoolPath(folder, index),
+                                spoolOf(index).toString(),
                                 new Member(index, count).toString()),
                         onStateReported,
                         onExit))
                 .toList();
     }
 
-    private String spoolPath(Path folder, int member) {
-        return folder.resolve("spool-" + member + "-" + discardedSpoolCounts.get(member))
-                .toString();
+    private Path spoolOf(int member) {
+        return folder.resolve("spool-" + member + "-" + discardedSpoolCounts.get(member));
+    }
+
+    /** The spool directory of each member's latest process. */
+    List<Path> spools() {
+        return IntStream.range(0, all.size()).mapToObj(this::spoolOf).toList();
     }
 
     /** The next process of this member begins with an empty spool. */

@@ -10,6 +10,7 @@ import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.drill.internal.report.Formats;
+import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.SyncProgress;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -31,6 +32,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * One run of a copy drill: the fault-injection test of {@code sync}, which copies one Redis deployment to another. It starts source,
@@ -135,7 +137,7 @@ public final class CopyExecution implements AutoCloseable {
             try (CopyExecution execution =
                     new CopyExecution(settings, listener, plan, source, target, copierMain, folder)) {
                 List<String> injectionFailures = execution.runWorkloadAndFaults();
-                return execution.cutOverAndVerify(injectionFailures, beforeVerification);
+                return execution.endAndVerify(injectionFailures, beforeVerification);
             } finally {
                 deleteRecursively(folder);
             }
@@ -206,7 +208,7 @@ public final class CopyExecution implements AutoCloseable {
         listener.onPhase("copying");
         originNanos = System.nanoTime();
         copiers.all().forEach(Copier::start);
-        if (hasSeveralMembers()) {
+        if (hasSeveralMembers() && !settings.promotes()) {
             duplicateMonitor.start();
         }
         // Only a source that refuses PSYNC has this monitor. It checks that the target shows only values that the
@@ -334,7 +336,7 @@ public final class CopyExecution implements AutoCloseable {
         }
     }
 
-    private CopyResult cutOverAndVerify(List<String> injectionFailures, Consumer<CopySide> beforeVerification)
+    private CopyResult endAndVerify(List<String> injectionFailures, Consumer<CopySide> beforeVerification)
             throws InterruptedException {
         long lengthNanos = nowNanos();
         listener.onPhase("waiting for the target to catch up");
@@ -351,6 +353,14 @@ public final class CopyExecution implements AutoCloseable {
         verifier.add(CopyChecks.finding("in step at the end", 1, behind));
         emptySourceFault.findings().forEach(verifier::add);
         injector.lagFaults().findings().forEach(verifier::add);
+        if (settings.promotes()) {
+            listener.onPhase("resharding, until the source is lost and the target promoted");
+            List<String> servers = describeServers();
+            CopyResult.Struck loss = new CopyPromotion(source, target, copiers, waiter, verifier, System::currentTimeMillis)
+                    .run(settings.seed(), plan.has(Trait.ATOMIC_MIGRATION), this::onCopierKilled);
+            injectedFaults.add(loss);
+            return toResult(verifier, servers, loss.healedNanos(), KeyspaceReader.readAll(target).size(), catchUpMillis, null);
+        }
         listener.onPhase("cutting over");
         CopyCutOver cutOver = new CopyCutOver(source, target, copiers, waiter, verifier);
         CopyResult.CutOver cutOverResult = cutOver.run(plan.sourceAllowsPause(), plan.restrictions() == null, listener);
@@ -365,10 +375,24 @@ public final class CopyExecution implements AutoCloseable {
         verifyKeyByKeyCopy(verifier, lengthNanos);
         verifyMembers(verifier, state);
         cutOver.checkRestartRefused();
-        long fullCopies = copiers.all().stream().mapToLong(Copier::fullCopies).sum();
+        return toResult(verifier, describeServers(), lengthNanos, inTarget.size(), catchUpMillis, cutOverResult);
+    }
+
+    private List<String> describeServers() {
         List<String> servers = new ArrayList<>();
         source.side().description().forEach(line -> servers.add("source: " + line));
         target.description().forEach(line -> servers.add("target: " + line));
+        return servers;
+    }
+
+    private CopyResult toResult(
+            CopyVerifier verifier,
+            List<String> servers,
+            long lengthNanos,
+            long keyCount,
+            long catchUpMillis,
+            CopyResult.@Nullable CutOver cutOverResult) {
+        long fullCopies = copiers.all().stream().mapToLong(Copier::fullCopies).sum();
         synchronized (this) {
             return new CopyResult(
                     settings,
@@ -386,7 +410,7 @@ public final class CopyExecution implements AutoCloseable {
                             source.acknowledgedCount(),
                             source.sum(CopyLedger::countUnknown),
                             source.sum(CopyLedger::countRefused),
-                            inTarget.size(),
+                            keyCount,
                             catchUpMillis,
                             fullCopies),
                     verifier.findings(),

@@ -185,6 +185,7 @@ final class CopyFaultInjector {
             case REPLACE_MEMBER -> memberFaults.replace(planned);
             case FREEZE_MEMBER -> memberFaults.freeze(planned);
             case SUPERSEDE_MEMBER -> memberFaults.supersede(planned);
+            case RESHARD_AND_PROMOTE -> throw new IllegalArgumentException("This fault ends a drill, and is not planned");
         };
     }
 
@@ -315,14 +316,14 @@ final class CopyFaultInjector {
     }
 
     /** Up to {@link #SLOTS_PER_MOVE} successive slots of the primary, from a pseudo-random start. */
-    private static List<Integer> slotRange(LocalServer primary, int selector) {
+    static List<Integer> slotRange(LocalServer primary, int selector, int count) {
         int[] ports = SlotOwners.ownerPorts(primary);
         List<Integer> owned = IntStream.range(0, ports.length)
                 .filter(slot -> ports[slot] == primary.port())
                 .boxed()
                 .toList();
-        int first = selector * 13 % Math.max(1, owned.size() - SLOTS_PER_MOVE);
-        return owned.subList(first, Math.min(owned.size(), first + SLOTS_PER_MOVE));
+        int first = selector * 13 % Math.max(1, owned.size() - count);
+        return owned.subList(first, Math.min(owned.size(), first + count));
     }
 
     /**
@@ -352,7 +353,7 @@ final class CopyFaultInjector {
         List<LocalServer> primaries = side.deployment().primaries();
         LocalServer from = primaries.get(selector % primaries.size());
         LocalServer to = primaries.get((selector + 1 + selector % (primaries.size() - 1)) % primaries.size());
-        return new Move(from, to, side.restrictions() == null ? slotRange(from, selector) : busySlots(from));
+        return new Move(from, to, side.restrictions() == null ? slotRange(from, selector, SLOTS_PER_MOVE) : busySlots(from));
     }
 
     private String moveSlots(CopySide side, int selector) throws InterruptedException {

@@ -50,7 +50,7 @@ final class CopyFaultTable {
     static Row of(CopyFault fault) {
         return switch (fault) {
             case KILL_COPIER -> row(millis(0, 800));
-            case CUT_COPIER, LOSE_TARGET, BREAK_FEED, SWAP_SOURCE -> row(NO_TIME);
+            case CUT_COPIER, LOSE_TARGET, BREAK_FEED, SWAP_SOURCE, RESHARD_AND_PROMOTE -> row(NO_TIME);
             case KILL_SOURCE -> row(millis(500, 3_000), Trait.MAY_FAIL_OVER);
             case LOSE_SOURCE -> row(millis(200, 1_000), Trait.MAY_FAIL_OVER, Trait.CUTS_LINKS);
             case FREEZE_SOURCE -> row(millis(500, 4_000), Trait.MAY_FAIL_OVER);

@@ -88,13 +88,17 @@ record CopyPlan(
         // seed.
         SplittableRandom environmentRandom = new SplittableRandom(settings.seed() ^ ENVIRONMENT_SEED_SALT);
         Distances distances = new Distances(randomRoundTrip(environmentRandom), randomRoundTrip(environmentRandom));
+        SourceWithoutPsync restrictions = settings.changes() == null
+                ? null
+                : new SourceWithoutPsync(settings.changes(), settings.seed() % 2 == 0, environmentRandom.nextBoolean());
+        if (settings.promotes() && settings.faults().size() == 1) {
+            Kind target = settings.target() != null ? settings.target() : randomKind(random);
+            return new CopyPlan(Kind.CLUSTER, restrictions == null ? target : Kind.STANDALONE, distances, List.of(), restrictions);
+        }
         if (settings.members() > 1) {
             return withMembers(settings, random);
         }
-        if (settings.changes() != null) {
-            boolean commandsRenamed = settings.seed() % 2 == 0;
-            SourceWithoutPsync restrictions =
-                    new SourceWithoutPsync(settings.changes(), commandsRenamed, environmentRandom.nextBoolean());
+        if (restrictions != null) {
             return withoutPsync(settings, distances, restrictions, random);
         }
         Kind source;
@@ -256,11 +260,12 @@ record CopyPlan(
                         || (settings.faults().contains(CopyFault.KILL_TARGET)
                                 && settings.target() == null
                                 && target == Kind.STANDALONE));
-        return !cannotFailOver && !applicableFaults(settings, source, target).isEmpty();
+        return !cannotFailOver && (source == Kind.CLUSTER || !settings.promotes()) && !applicableFaults(settings, source, target).isEmpty();
     }
 
     private static List<CopyFault> applicableFaults(CopyDrillSettings settings, Kind source, Kind target) {
         return settings.faults().stream()
+                .filter(fault -> fault != CopyFault.RESHARD_AND_PROMOTE)
                 .filter(fault -> CopyFaultRequirements.isApplicable(fault, source, target))
                 .sorted()
                 .toList();

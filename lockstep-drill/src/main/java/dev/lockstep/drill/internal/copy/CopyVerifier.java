@@ -15,6 +15,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
  * Checks that the target Redis deployment equals the source at the end of a copy drill (the fault-injection test of {@code sync}). The
@@ -42,7 +43,7 @@ final class CopyVerifier {
     /** The result of each check: how many items were checked ({@code judged}), and how many were wrong ({@code found}). */
     private final List<Judged> findings = new ArrayList<>();
 
-    private final List<String> inconclusiveReasons = new ArrayList<>();
+    private final List<String> inconclusiveReasons = new CopyOnWriteArrayList<>();
 
     CopyVerifier(CopySource source, CopySide target, Waiter waiter) {
         this.source = source;

@@ -15,6 +15,7 @@ import dev.lockstep.topology.TopologyException;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.TransactionResult;
 import io.lettuce.core.api.async.RedisAsyncCommands;
+import io.lettuce.core.api.sync.RedisCommands;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.ArrayOutput;
 import io.lettuce.core.protocol.CommandArgs;
@@ -132,6 +133,11 @@ final class CopyWriter implements AutoCloseable {
                 }
             }
         }
+    }
+
+    /** For writes that the ledger does not record. */
+    RedisCommands<String, String> client() {
+        return source.primary().sync();
     }
 
     CopyLedger ledger() {

@@ -75,6 +75,7 @@ public abstract class CopyThread {
         } catch (InterruptedException e) {
             onExit(null);
         } catch (RuntimeException e) {
+            LOG.debug("{} has failed", this, e);
             onExit(e);
         } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
             String reason = e instanceof OutOfMemoryError

@@ -87,7 +87,7 @@ final class IncomingKeys {
                 offset = unit.endOffset();
                 for (int i = 0; i < unit.commandCount(); i++) {
                     if (ReplicatedCommand.of(unit.command(i)) == ReplicatedCommand.RESTORE_ASKING) {
-                        add(unit.database(i), unit.command(i).view(1));
+                        add(unit.database(i), ByteBuffer.wrap(unit.command(i).bytes(1)));
                     }
                 }
             }

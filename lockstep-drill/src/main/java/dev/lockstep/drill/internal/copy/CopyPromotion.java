@@ -1,0 +1,226 @@
+package dev.lockstep.drill.internal.copy;
+
+import dev.lockstep.drill.CopyFault;
+import dev.lockstep.drill.CopyResult;
+import dev.lockstep.drill.internal.faults.Daemons;
+import dev.lockstep.drill.internal.faults.Waiter;
+import dev.lockstep.drill.internal.report.Formats;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.SlotMove;
+import dev.lockstep.sync.Promotion;
+import dev.lockstep.sync.PromotionResult;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.TopologyException;
+import dev.lockstep.topology.internal.Causes;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.SplittableRandom;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+
+/**
+ * The last step of a copy drill with the fault {@code reshard-and-promote}. Slots of the source move while the streams of their two shards
+ * lag by turns. At a random moment all servers of the source are killed, and the target is promoted.
+ */
+final class CopyPromotion {
+
+    private static final int SLOTS = 100;
+    private static final int SLOTS_PER_ATOMIC_MOVE = 10;
+    private static final int KEYS_PER_STEP = 8;
+    private static final Duration COPY_TIMEOUT = Duration.ofMinutes(2);
+
+    /** The copy of a new shard begins with a snapshot, which its server delays by 5 s. */
+    private static final int MAX_MILLIS_WITH_NEW_SHARD = 12_000;
+
+    private static final int MAX_MILLIS = 5_000;
+
+    /** What becomes of the copiers when the source is lost. */
+    private enum Fate {
+        RUNNING("sync kept running"),
+        KILLED("sync was killed, and its spool applied"),
+        LOST("sync was lost with its spool");
+
+        private final String description;
+
+        Fate(String description) {
+            this.description = description;
+        }
+    }
+
+    private final CopySource source;
+    private final CopySide target;
+    private final Copiers copiers;
+    private final Waiter waiter;
+    private final CopyVerifier verifier;
+    private final LongSupplier wallClockMillis;
+    private final AtomicInteger movedSlots = new AtomicInteger();
+    private final List<Thread> threads = new ArrayList<>();
+    private volatile boolean isSourceLost;
+
+    CopyPromotion(
+            CopySource source, CopySide target, Copiers copiers, Waiter waiter, CopyVerifier verifier, LongSupplier wallClockMillis) {
+        this.source = source;
+        this.target = target;
+        this.copiers = copiers;
+        this.waiter = waiter;
+        this.verifier = verifier;
+        this.wallClockMillis = wallClockMillis;
+    }
+
+    /**
+     * Adds its findings to the verifier.
+     *
+     * @param isAtomic whether the slots move by atomic migrations
+     * @param onCopierKilled receives the last state of each copier that is killed
+     */
+    CopyResult.Struck run(long seed, boolean isAtomic, Consumer<CopierState> onCopierKilled) throws InterruptedException {
+        SplittableRandom random = new SplittableRandom(seed).split();
+        LocalDeployment deployment = source.side().deployment();
+        List<LocalServer> primaries = new ArrayList<>(deployment.primaries());
+        LocalServer from = primaries.remove(random.nextInt(primaries.size()));
+        boolean isNewShard = random.nextInt(4) == 0;
+        LocalServer to = isNewShard ? deployment.addShard() : primaries.get(random.nextInt(primaries.size()));
+        List<Integer> slots = CopyFaultInjector.slotRange(from, random.nextInt(1_000), SLOTS);
+        MovingKeys keys = new MovingKeys(slots);
+        keys.fill(source.writer().client());
+        waiter.await(() -> keys.areCopied(target), COPY_TIMEOUT, "the target has the keys that will move");
+        source.writer().resumeWithoutCatchUp();
+
+        long startNanos = waiter.nanoClock().getAsLong();
+        SyncProgress.Phase phase = copiers.state().phase();
+        List<List<LocalServer>> replicas = List.of(deployment.replicas(from), deployment.replicas(to));
+        Fate fate = Fate.values()[random.nextInt(Fate.values().length)];
+        int lossMillis = random.nextInt(300, isNewShard ? MAX_MILLIS_WITH_NEW_SHARD : MAX_MILLIS);
+        try {
+            repeat(random.split(), each -> move(from, to, slots, isAtomic, each));
+            repeat(random.split(), each -> keys.write(source.writer().client(), movedSlots.get(), each, wallClockMillis));
+            repeat(random.split(), each -> keys.observe(target, movedSlots.get(), each));
+            replicas.forEach(lagging -> repeat(random.split(), each -> pause(lagging, each)));
+            if (random.nextBoolean()) {
+                repeat(random.split(), this::pauseTarget);
+            }
+            TimeUnit.MILLISECONDS.sleep(lossMillis);
+        } finally {
+            isSourceLost = true;
+        }
+        long lostAtMillis = wallClockMillis.getAsLong();
+        deployment.servers().parallelStream().forEach(LocalServer::kill);
+        if (fate == Fate.RUNNING) {
+            copiers.startFinalRuns();
+        } else {
+            copiers.all().forEach(copier -> onCopierKilled.accept(copier.kill()));
+        }
+        long lostNanos = waiter.nanoClock().getAsLong();
+        source.writer().abort();
+        for (Thread thread : threads) {
+            thread.interrupt();
+            thread.join();
+        }
+        String outcome = promote(fate, keys, lostAtMillis);
+        return new CopyResult.Struck(
+                CopyFault.RESHARD_AND_PROMOTE,
+                movedSlots.get() + " slots of " + source.side().label(from) + " had moved " + (isAtomic ? "atomically " : "")
+                        + "to " + (isNewShard ? "a new shard" : to.name()) + "; " + fate.description + "; " + outcome,
+                phase,
+                startNanos,
+                lostNanos,
+                waiter.nanoClock().getAsLong());
+    }
+
+    @FunctionalInterface
+    private interface Step {
+        void run(SplittableRandom random) throws InterruptedException;
+    }
+
+    /** Repeats a step on its own thread until the source is lost. */
+    private void repeat(SplittableRandom random, Step step) {
+        threads.add(Daemons.start("drill-promotion", () -> {
+            try {
+                while (!isSourceLost) {
+                    step.run(random);
+                    TimeUnit.MILLISECONDS.sleep(1);
+                }
+            } catch (InterruptedException e) {
+                // The source is lost.
+            } catch (RuntimeException e) {
+                if (!isSourceLost) {
+                    verifier.markInconclusive("the resharding failed before the source was lost: " + Causes.message(e));
+                }
+            }
+        }));
+    }
+
+    private void move(LocalServer from, LocalServer to, List<Integer> slots, boolean isAtomic, SplittableRandom random)
+            throws InterruptedException {
+        int first = movedSlots.get();
+        int end = Math.min(slots.size(), first + (isAtomic ? SLOTS_PER_ATOMIC_MOVE : 1));
+        if (first < end) {
+            SlotMove move = source.side().deployment().moveSlots(from, to, slots.subList(first, end));
+            if (isAtomic) {
+                move.atomically().start().complete();
+            } else {
+                move.keysPerStep(KEYS_PER_STEP).run();
+            }
+            movedSlots.set(end);
+        }
+        TimeUnit.MILLISECONDS.sleep(random.nextInt(isAtomic ? 600 : 60));
+    }
+
+    /** The copiers read the replicas. One that is paused when the source is lost never passes its last writes on. */
+    private void pause(List<LocalServer> replicas, SplittableRandom random) throws InterruptedException {
+        TimeUnit.MILLISECONDS.sleep(random.nextInt(800));
+        replicas.forEach(LocalServer::pause);
+        TimeUnit.MILLISECONDS.sleep(random.nextInt(1_200));
+        if (!isSourceLost) {
+            replicas.forEach(LocalServer::resume);
+        }
+    }
+
+    /** Leaves writes of both shards in the spools. */
+    private void pauseTarget(SplittableRandom random) throws InterruptedException {
+        int millis = random.nextInt(1, 1_500);
+        target.deployment().primaries().forEach(primary -> primary.command("CLIENT", "PAUSE", "" + millis, "WRITE"));
+        TimeUnit.MILLISECONDS.sleep(millis + random.nextInt(500));
+    }
+
+    /** Returns the outcome in a few words. */
+    private String promote(Fate fate, MovingKeys keys, long lostAtMillis) throws InterruptedException {
+        Promotion promotion = Promotion.of(Deployment.parse(target.uri()));
+        for (Path spool : fate == Fate.KILLED ? copiers.spools() : List.<Path>of()) {
+            promotion = promotion.spool(spool);
+        }
+        List<String> errors = new ArrayList<>();
+        String outcome = "the promotion failed";
+        try {
+            PromotionResult result = promotion.run(line -> {});
+            target.removeLatency();
+            errors.addAll(result.refusals());
+            List<Instant> times = result.shards().stream()
+                    .flatMap(shard -> Stream.ofNullable(shard.syncedUntil()))
+                    .toList();
+            if (times.size() < result.shards().size()) {
+                errors.add("the report gives no time for some slots");
+            } else if (result.isPromoted()) {
+                outcome = "the earliest reported time was "
+                        + Formats.duration(Duration.ofMillis(Math.max(0, lostAtMillis - Collections.min(times).toEpochMilli())))
+                        + " before the loss";
+            }
+            verifier.add(keys.check(target, result));
+        } catch (TopologyException | SyncException e) {
+            errors.add(String.valueOf(e.getMessage()));
+        }
+        verifier.add(keys.observations());
+        verifier.add(CopyChecks.finding("errors of the promotion", 1, errors));
+        return outcome;
+    }
+}
