@@ -39,10 +39,11 @@ final class CopyPromotion {
     private static final int KEYS_PER_STEP = 8;
     private static final Duration COPY_TIMEOUT = Duration.ofMinutes(2);
 
-    /** The copy of a new shard begins with a snapshot, which its server delays by 5 s. */
-    private static final int MAX_MILLIS_WITH_NEW_SHARD = 12_000;
+    /** The copy of a new shard begins with a snapshot, which its server delays by 5 s. The resharding must outlast that. */
+    private static final int MAX_SLOT_PAUSE_MILLIS_WITH_NEW_SHARD = 250;
 
-    private static final int MAX_MILLIS = 5_000;
+    private static final int MAX_SLOT_PAUSE_MILLIS = 40;
+    private static final int MAX_LAG_MILLIS = 1_500;
 
     /** What becomes of the copiers when the source is lost. */
     private enum Fate {
@@ -66,6 +67,7 @@ final class CopyPromotion {
     private final AtomicInteger movedSlots = new AtomicInteger();
     private final List<Thread> threads = new ArrayList<>();
     private volatile boolean isSourceLost;
+    private volatile boolean hasFailed;
 
     CopyPromotion(
             CopySource source, CopySide target, Copiers copiers, Waiter waiter, CopyVerifier verifier, LongSupplier wallClockMillis) {
@@ -98,18 +100,24 @@ final class CopyPromotion {
 
         long startNanos = waiter.nanoClock().getAsLong();
         SyncProgress.Phase phase = copiers.state().phase();
-        List<List<LocalServer>> replicas = List.of(deployment.replicas(from), deployment.replicas(to));
+        // A copier reads the replicas, unless it copies key by key. A paused target leaves writes of both shards in the spools.
+        List<List<LocalServer>> lagging = new ArrayList<>();
+        if (source.side().restrictions() == null) {
+            lagging.addAll(List.of(deployment.replicas(from), deployment.replicas(to)));
+        }
+        if (random.nextBoolean() || lagging.isEmpty()) {
+            lagging.add(target.deployment().primaries());
+        }
         Fate fate = Fate.values()[random.nextInt(Fate.values().length)];
-        int lossMillis = random.nextInt(300, isNewShard ? MAX_MILLIS_WITH_NEW_SHARD : MAX_MILLIS);
+        int slotsBeforeLoss = random.nextInt(1, SLOTS - SLOTS_PER_ATOMIC_MOVE);
+        int slotPauseMillis = isNewShard ? MAX_SLOT_PAUSE_MILLIS_WITH_NEW_SHARD : MAX_SLOT_PAUSE_MILLIS;
         try {
-            repeat(random.split(), each -> move(from, to, slots, isAtomic, each));
+            repeat(random.split(), each -> move(from, to, slots, isAtomic, each.nextInt(slotPauseMillis)));
             repeat(random.split(), each -> keys.write(source.writer().client(), movedSlots.get(), each, wallClockMillis));
             repeat(random.split(), each -> keys.observe(target, movedSlots.get(), each));
-            replicas.forEach(lagging -> repeat(random.split(), each -> pause(lagging, each)));
-            if (random.nextBoolean()) {
-                repeat(random.split(), this::pauseTarget);
-            }
-            TimeUnit.MILLISECONDS.sleep(lossMillis);
+            lagging.forEach(servers -> repeat(random.split(), each -> pauseWrites(servers, each)));
+            waiter.tryAwait(() -> movedSlots.get() >= slotsBeforeLoss || hasFailed, COPY_TIMEOUT);
+            TimeUnit.MILLISECONDS.sleep(random.nextInt(slotPauseMillis * (isAtomic ? SLOTS_PER_ATOMIC_MOVE : 1)));
         } finally {
             isSourceLost = true;
         }
@@ -154,13 +162,14 @@ final class CopyPromotion {
                 // The source is lost.
             } catch (RuntimeException e) {
                 if (!isSourceLost) {
+                    hasFailed = true;
                     verifier.markInconclusive("the resharding failed before the source was lost: " + Causes.message(e));
                 }
             }
         }));
     }
 
-    private void move(LocalServer from, LocalServer to, List<Integer> slots, boolean isAtomic, SplittableRandom random)
+    private void move(LocalServer from, LocalServer to, List<Integer> slots, boolean isAtomic, int slotPauseMillis)
             throws InterruptedException {
         int first = movedSlots.get();
         int end = Math.min(slots.size(), first + (isAtomic ? SLOTS_PER_ATOMIC_MOVE : 1));
@@ -173,24 +182,15 @@ final class CopyPromotion {
             }
             movedSlots.set(end);
         }
-        TimeUnit.MILLISECONDS.sleep(random.nextInt(isAtomic ? 600 : 60));
+        TimeUnit.MILLISECONDS.sleep((long) slotPauseMillis * (end - first));
     }
 
-    /** The copiers read the replicas. One that is paused when the source is lost never passes its last writes on. */
-    private void pause(List<LocalServer> replicas, SplittableRandom random) throws InterruptedException {
-        TimeUnit.MILLISECONDS.sleep(random.nextInt(800));
-        replicas.forEach(LocalServer::pause);
-        TimeUnit.MILLISECONDS.sleep(random.nextInt(1_200));
-        if (!isSourceLost) {
-            replicas.forEach(LocalServer::resume);
-        }
-    }
-
-    /** Leaves writes of both shards in the spools. */
-    private void pauseTarget(SplittableRandom random) throws InterruptedException {
-        int millis = random.nextInt(1, 1_500);
-        target.deployment().primaries().forEach(primary -> primary.command("CLIENT", "PAUSE", "" + millis, "WRITE"));
-        TimeUnit.MILLISECONDS.sleep(millis + random.nextInt(500));
+    /** A paused replica neither applies its primary's writes, nor passes them on. */
+    private static void pauseWrites(List<LocalServer> servers, SplittableRandom random) throws InterruptedException {
+        int millis = random.nextInt(1, MAX_LAG_MILLIS);
+        TimeUnit.MILLISECONDS.sleep(random.nextInt(MAX_LAG_MILLIS / 2));
+        servers.forEach(server -> server.command("CLIENT", "PAUSE", Integer.toString(millis), "WRITE"));
+        TimeUnit.MILLISECONDS.sleep(millis);
     }
 
     /** Returns the outcome in a few words. */

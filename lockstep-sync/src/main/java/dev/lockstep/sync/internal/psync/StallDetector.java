@@ -20,8 +20,9 @@ final class StallDetector {
      *
      * @param backlogBytes how much of the received stream is not applied
      * @param crossSlotNanos how much time the session has spent on commands across slots
+     * @param awaitsMovedKeys whether the stream is held at a deletion that may be a key's move to another shard
      */
-    record State(Stage stage, LiveDecision.StreamStatus stream, long backlogBytes, long crossSlotNanos) {}
+    record State(Stage stage, LiveDecision.StreamStatus stream, long backlogBytes, long crossSlotNanos, boolean awaitsMovedKeys) {}
 
     private long lastLiveNanos;
     private long lastCheckNanos;
@@ -72,6 +73,9 @@ final class StallDetector {
         }
         if (state.backlogBytes() < lastBacklogBytes) {
             return Message.EMPTY;
+        }
+        if (state.awaitsMovedKeys()) {
+            return Message.of("sync.lag.slots-migrating");
         }
         // Blame cross-slot commands if they took more than half of the time since the last check.
         return 2 * (state.crossSlotNanos() - lastCrossSlotNanos) > nowNanos - lastCheckNanos

@@ -236,7 +236,7 @@ final class StreamFollower {
                     latencies);
             long backlogBytes = generation.endOffset() - applier.appliedOffset();
             owner.onStalled(stallDetector.stallReason(
-                    new StallDetector.State(catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos()),
+                    new StallDetector.State(catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos(), applier.needsSource()),
                     context.nowNanos()));
             catchUp.advance(applier, stream, hasStreamEnded);
             // New keys may become suspect all the time. So prompt repairs are enough to go live.

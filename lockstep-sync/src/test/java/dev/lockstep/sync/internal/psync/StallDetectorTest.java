@@ -17,7 +17,7 @@ class StallDetectorTest {
         Latencies near = new Latencies(RoundTripTime.ZERO, RoundTripTime.ZERO);
         LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(true, 0, prompt, settled, false, near);
         return stall.stallReason(
-                        new StallDetector.State(stage, stream, waiting, SECONDS.toNanos(crossingSeconds)),
+                        new StallDetector.State(stage, stream, waiting, SECONDS.toNanos(crossingSeconds), false),
                         SECONDS.toNanos(second))
                 .toString();
     }
