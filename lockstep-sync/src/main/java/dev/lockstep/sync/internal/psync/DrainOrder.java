@@ -74,6 +74,10 @@ final class DrainOrder {
         if (slots.stream().anyMatch(slot -> MovedSlotDecision.of(views, slot) == MovedSlotDecision.ORDER_UNKNOWN)) {
             throw ShardViews.notRecorded();
         }
+        if (coverage.await(views.offsets(), nanoClock, 0)) {
+            return views;
+        }
+        callbacks.applyQueued();
         try {
             for (int polls = 0; !coverage.await(shardNumber, views.offsets(), nanoClock, POLL_NANOS); ) {
                 callbacks.onWaiting();

@@ -89,7 +89,7 @@ final class SlotGate {
     }
 
     /**
-     * Waits until a unit that cannot bypass the gate may be applied. The caller must have applied all earlier units.
+     * Waits until a unit that cannot bypass the gate may be applied.
      *
      * @return false if the unit must be skipped
      * @throws SlotsMovedException if the unit's order relative to the other streams is unknown, which forces a new full copy

@@ -243,6 +243,12 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     }
 
     @Override
+    public void applyQueued() throws RetryLaterException, InterruptedException {
+        Objects.requireNonNull(applier).drain();
+        checkHealth();
+    }
+
+    @Override
     public boolean isSuspended() {
         return session.source().isSuspended();
     }

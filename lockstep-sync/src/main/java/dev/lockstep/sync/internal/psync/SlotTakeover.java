@@ -54,6 +54,9 @@ final class SlotTakeover {
         /** As {@link #checkHealth}, while this shard waits for the source or for another shard. */
         void onWaiting() throws RetryLaterException, InterruptedException;
 
+        /** Applies the shard's queued units. It precedes each wait, since the awaited copy may need them. */
+        void applyQueued() throws RetryLaterException, InterruptedException;
+
         /** Whether a promotion has stopped the reception, so that the spools do not grow. */
         boolean isSuspended();
 
@@ -123,6 +126,7 @@ final class SlotTakeover {
             drainOrder.awaitOrder(slots, offset);
             return;
         }
+        callbacks.applyQueued();
         // The holders' offsets are read after this point, so one wait admits everything that has been received so far.
         long receivedOffset = callbacks.receivedOffset();
         MovedSlotDecision.Views views = readViews(slots);

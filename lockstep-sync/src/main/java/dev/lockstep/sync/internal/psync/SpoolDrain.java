@@ -276,7 +276,8 @@ public final class SpoolDrain implements SpoolReplay {
                 .orElse(copies.get(0));
         try {
             stalled.throwIfFailed();
-            return "source shard " + stalled.shard() + ": " + stalled.progress().problem();
+            String problem = stalled.progress().problem();
+            return "source shard " + stalled.shard() + " makes no progress" + (problem.isEmpty() ? "" : " (" + problem + ")");
         } catch (SyncException e) {
             return String.valueOf(e.getMessage());
         }

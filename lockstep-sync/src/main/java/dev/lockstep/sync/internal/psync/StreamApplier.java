@@ -368,7 +368,6 @@ final class StreamApplier {
         }
         // The unit uses a migrating slot, so wait for the other source shard's earlier writes.
         if (slotGate != null && !slotGate.usesOnlyOwnSlots(sourceUnit) && !isAlreadyApplied(unit, plan)) {
-            drain();
             long startNanos = nanoClock.getAsLong();
             if (!slotGate.awaitAdmission(sourceUnit)) {
                 // The gate says to skip the unit. An entry without commands only advances the offset.
