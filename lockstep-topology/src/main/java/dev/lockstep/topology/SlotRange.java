@@ -16,6 +16,8 @@ public record SlotRange(int first, int last) {
     /** Every slot, as a deployment of one shard owns them. */
     public static final SlotRange ALL = new SlotRange(0, 16383);
 
+    private static final int MAX_SHOWN = 6;
+
     public SlotRange {
         if (first < 0 || last > 16383 || first > last) {
             throw new IllegalArgumentException(
@@ -46,9 +48,22 @@ public record SlotRange(int first, int last) {
         return last - first + 1;
     }
 
-    /** For people, such as {@code 0-5460 7}. */
+    /** All ranges, such as {@code 0-5460 7}. There may be thousands, so {@link #abbreviate} them in a message. */
     public static String text(List<SlotRange> ranges) {
         return ranges.stream().map(SlotRange::brief).collect(Collectors.joining(" "));
+    }
+
+    /** For people: as {@link #text}, but only the first of many ranges, as in {@code 0 3 6 9 12 15 … (+5456)}. */
+    public static String abbreviate(List<SlotRange> ranges) {
+        return abbreviate(text(ranges));
+    }
+
+    /** The same for ranges that are already text, separated by spaces. */
+    public static String abbreviate(String text) {
+        List<String> ranges = List.of(text.split(" ", -1));
+        return ranges.size() <= MAX_SHOWN
+                ? text
+                : String.join(" ", ranges.subList(0, MAX_SHOWN)) + " … (+" + (ranges.size() - MAX_SHOWN) + ")";
     }
 
     /** {@code 0-5460}, or {@code 7} alone. */

@@ -6,7 +6,7 @@ import java.util.List;
  * A key that differs between the source and the target.
  *
  * @param database the number of the source's database
- * @param key its name; unprintable bytes, and backslashes, as {@code \xHH}
+ * @param key its name; unprintable bytes, and backslashes, as {@code \xHH}. A name of over 1,024 bytes is abbreviated
  * @param findings what differs, at least one
  */
 public record Difference(int database, String key, List<Finding> findings) {

@@ -5,16 +5,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Checks the keys of the target once the source has been scanned. It is not enough that the source has such a key: if it was created behind
  * the scan, its value has not been compared yet. Thread-safe.
  */
 final class ExtraKeySearch {
-
-    private static final Logger LOG = LoggerFactory.getLogger(ExtraKeySearch.class);
 
     private static final int HEAP_TO_FILTER_RATIO = 16;
     private static final long MAX_FILTER_BYTES = Runtime.getRuntime().maxMemory() / HEAP_TO_FILTER_RATIO;
@@ -46,35 +43,31 @@ final class ExtraKeySearch {
                 : names;
     }
 
-    /** Returns the keys that the source lacks, or that are new there and seem to differ. */
+    /** Returns the keys that the source lacks, or that are new there. */
     List<byte[]> findSuspects(List<byte[]> names) throws InterruptedException {
         List<byte[]> missingKeys = sides.source().missing(names);
         List<byte[]> suspects = new ArrayList<>(reportsExtraKeys ? sides.missingInMerged(missingKeys) : List.of());
         Set<ByteBuffer> missing = missingKeys.stream().map(ByteBuffer::wrap).collect(Collectors.toSet());
-        List<byte[]> created = names.stream()
+        names.stream()
                 .filter(name -> isUncompared(name) && !missing.contains(ByteBuffer.wrap(name)))
-                .toList();
-        if (!created.isEmpty()) {
-            suspects.addAll(sides.unequal(created));
-        }
+                .forEach(suspects::add);
         return suspects;
     }
 
-    /** Warns if the filter is so full that it takes many new keys for compared ones. */
-    void warnIfOverfull(int database, long scannedKeys) {
+    /** The doubt to report if the filter is so full that it takes many new keys for compared ones; otherwise null. */
+    @Nullable
+    String describeOverflow(int database, long scannedKeys) {
         double rate = compared.falsePositiveRate();
-        if (rate > MAX_FALSE_POSITIVE_RATE) {
-            long neededBytes = KeyBloomFilter.bytesFor(scannedKeys);
-            LOG.warn(
-                    "Database {} has too many keys to track, so about {}% of any keys created during the comparison"
-                            + " were not compared. {}",
-                    database,
-                    Math.round(100 * rate),
-                    neededBytes > MAX_FILTER_BYTES
-                            ? "Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx"
-                                    + (((neededBytes * HEAP_TO_FILTER_RATIO) >> 20) + 1) + "m"
-                            : "It had more keys than estimated at the start. Compare again when it has stopped growing");
+        if (rate <= MAX_FALSE_POSITIVE_RATE) {
+            return null;
         }
+        long neededBytes = KeyBloomFilter.bytesFor(scannedKeys);
+        return "database " + database + " has too many keys to track, so about " + Math.round(100 * rate)
+                + "% of any keys created during the comparison were not compared. "
+                + (neededBytes > MAX_FILTER_BYTES
+                        ? "Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx"
+                                + (((neededBytes * HEAP_TO_FILTER_RATIO) >> 20) + 1) + "m"
+                        : "It had more keys than estimated at the start. Compare again when it has stopped growing");
     }
 
     private boolean isUncompared(byte[] name) {

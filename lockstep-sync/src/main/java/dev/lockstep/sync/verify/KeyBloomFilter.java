@@ -23,12 +23,12 @@ final class KeyBloomFilter {
     }
 
     void add(byte[] name) {
-        long hash = hash(name);
+        long hash = hash(name, seed);
         words.accumulateAndGet(index(hash), bits(hash), (word, bits) -> word | bits);
     }
 
     boolean mightContain(byte[] name) {
-        long hash = hash(name);
+        long hash = hash(name, seed);
         return (~words.get(index(hash)) & bits(hash)) == 0;
     }
 
@@ -45,7 +45,8 @@ final class KeyBloomFilter {
         return keys / KEYS_PER_WORD * Long.BYTES;
     }
 
-    private long hash(byte[] name) {
+    /** A fast hash of a key name, which does not resist attacks. */
+    static long hash(byte[] name, long seed) {
         long hash = seed;
         for (byte octet : name) {
             hash = Long.rotateLeft((hash ^ octet) * MULTIPLIER, Integer.SIZE);

@@ -41,6 +41,8 @@ final class KeyScan {
     /** Of each slot's last scan. */
     private final AtomicLongArray keysBySlot = new AtomicLongArray(KeySlot.COUNT);
 
+    private volatile boolean hasRepeated;
+
     KeyScan(
             Side side,
             int database,
@@ -71,33 +73,25 @@ final class KeyScan {
         SideInspector inspector = new SideInspector(side);
         BatchExecutor batches =
                 new BatchExecutor(threads, roundTripTime, side.shards().size());
-        // The name of each slot's shard, from the cached topology. The inspector queries the servers instead.
-        String[] owners = side.owners();
-        List<String> scannedShards = inspector.shardsWith(wantedSlots);
-        scan(scannedShards, wantedSlots, batches, work);
+        SlotOwners owners = inspector.slotOwners();
+        scan(owners, wantedSlots, batches, work);
         long startNanos = side.nanoClock().getAsLong();
         while (true) {
-            String[] currentOwners = side.owners();
-            BitSet moved = inspector.movingSlots();
-            for (int slot = 0; slot < KeySlot.COUNT; slot++) {
-                if (!Objects.equals(owners[slot], currentOwners[slot])) {
-                    moved.set(slot);
-                }
-            }
+            BitSet moved = inspector.slotOwners().movedSince(owners);
             moved.and(wantedSlots);
-            if (moved.isEmpty()
-                    && wantedSlots.cardinality() < KeySlot.COUNT
-                    && !scannedShards.containsAll(inspector.shardsWith(wantedSlots))) {
-                moved.or(wantedSlots); // an unscanned shard has some of the slots, but which is not known yet
-            }
             if (moved.isEmpty() || side.nanoClock().getAsLong() - startNanos > rescanTimeout.toNanos()) {
                 return moved;
             }
             Thread.sleep(PAUSE_MILLIS);
-            owners = side.owners();
-            scannedShards = side.shards();
-            scan(scannedShards, moved, batches, work);
+            hasRepeated = true;
+            owners = inspector.slotOwners();
+            scan(owners, moved, batches, work);
         }
+    }
+
+    /** Whether some key may have been passed on twice so far. */
+    boolean hasRepeated() {
+        return hasRepeated;
     }
 
     /** Scans only until the first key. */
@@ -113,18 +107,18 @@ final class KeyScan {
         return false;
     }
 
-    /** How many keys {@link #run} has found, without those that it scanned again after a failover or a migration. */
+    /** How many keys {@link #run} has found, each counted once. */
     long keyCount() {
         return IntStream.range(0, KeySlot.COUNT).mapToLong(keysBySlot::get).sum();
     }
 
-    private void scan(List<String> shards, BitSet slots, BatchExecutor batches, BatchExecutor.Work work)
+    private void scan(SlotOwners owners, BitSet slots, BatchExecutor batches, BatchExecutor.Work work)
             throws InterruptedException {
         slots.stream().forEach(slot -> keysBySlot.set(slot, 0));
         List<Future<?>> scans = new ArrayList<>();
-        for (String shard : shards) {
+        for (String shard : owners.shardsWith(slots)) {
             scans.add(threads.submit(() -> {
-                scan(new ShardScan(side, shard, database, filter.scanPattern()), slots, batches, work);
+                scan(new ShardScan(side, shard, database, filter.scanPattern()), slots, owners.countedAt(shard), batches, work);
                 return null;
             }));
         }
@@ -138,19 +132,29 @@ final class KeyScan {
         batches.await();
     }
 
-    private void scan(ShardScan scan, BitSet slots, BatchExecutor batches, BatchExecutor.Work work)
+    /** @param counted the slots that the shard owns. A key of another slot is counted at that slot's owner */
+    private void scan(ShardScan scan, BitSet slots, BitSet counted, BatchExecutor batches, BatchExecutor.Work work)
             throws InterruptedException {
-        long[] found = new long[KeySlot.COUNT];
+        int[] found = new int[KeySlot.COUNT];
+        RecentKeys recent = null;
         for (List<byte[]> keys = scan.next(); keys != null; keys = scan.next()) {
-            if (scan.isFirstPage()) {
+            if (recent == null || scan.isFirstPage()) {
+                if (recent != null) {
+                    hasRepeated = true;
+                }
                 Arrays.fill(found, 0);
+                recent = new RecentKeys();
             }
             List<byte[]> page = new ArrayList<>(keys.size());
             for (byte[] key : keys) {
                 int slot = KeySlot.of(key);
                 if (slots.get(slot) && filter.selectsUserKey(key)) {
-                    page.add(key);
-                    found[slot]++;
+                    page.add(key); // also if it seems repeated, since that may be a collision of hashes
+                    if (recent.add(key)) {
+                        found[slot]++;
+                    } else {
+                        hasRepeated = true;
+                    }
                 }
             }
             for (List<byte[]> batch : BatchExecutor.split(page, QuickPass.BATCH_KEYS)) {
@@ -158,11 +162,6 @@ final class KeyScan {
                 batches.submit(batch, work);
             }
         }
-        slots.stream().forEach(slot -> keysBySlot.addAndGet(slot, found[slot]));
-    }
-
-    /** Slots as ranges, as text for the user. */
-    static String formatSlots(BitSet slots) {
-        return SlotRange.of(slots).stream().map(SlotRange::brief).collect(Collectors.joining(", "));
+        slots.stream().filter(counted::get).forEach(slot -> keysBySlot.set(slot, found[slot]));
     }
 }

@@ -86,7 +86,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
             throws InterruptedException {
         this.progress = new ProgressLines(progressLines, this::nowNanos);
         this.settings = settings.withAdditionalListener(progress);
-        this.run = VerifyRun.open(this.settings);
+        this.run = VerifyRun.open(this.settings, /* monitorsWrites= */ false);
         this.sourceChanges = sourceChanges;
         this.repairRequests = repairRequests;
         this.lateExpiries = new LateExpiries(repairRequests::add);
@@ -251,7 +251,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
         long unequal = round.unequal().values().stream().mapToLong(List::size).sum()
                 - round.largeKeys().size();
         if (unequal > 2 * changes) {
-            VerifyResult result = VerifyRun.compare(settings);
+            VerifyResult result = VerifyRun.compare(settings, /* monitorsWrites= */ true);
             if (result.verdict() == VerifyResult.Verdict.DIFFERENT) {
                 results.accept(result);
                 return true;

@@ -49,7 +49,7 @@ record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implem
     }
 
     private boolean compareAll(VerifySettings chosen) throws InterruptedException {
-        VerifyResult result = VerifyRun.compare(chosen);
+        VerifyResult result = VerifyRun.compare(chosen, /* monitorsWrites= */ false);
         results.accept(result);
         return result.verdict() == VerifyResult.Verdict.EQUAL;
     }

@@ -85,12 +85,17 @@ final class ReadConnection implements AutoCloseable {
         ServerLink link = connect(loops, deployment, address, replies);
         link.stream(replies::read);
         ReadConnection node =
-                new ReadConnection(address, link, replies, deployment.timeout().dividedBy(3), nanoClock);
+                new ReadConnection(address, link, replies, replyTimeout(deployment), nanoClock);
         if (database != 0) {
             node.select(database);
         }
         node.identify();
         return node;
+    }
+
+    /** Leaves time for two more attempts. */
+    static Duration replyTimeout(Deployment deployment) {
+        return deployment.timeout().dividedBy(3);
     }
 
     private static ServerLink connect(

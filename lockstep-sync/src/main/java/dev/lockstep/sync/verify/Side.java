@@ -1,5 +1,7 @@
 package dev.lockstep.sync.verify;
 
+import dev.lockstep.sync.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.server.ChangeFeed;
 import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.topology.Deployment;
@@ -129,6 +131,11 @@ final class Side implements AutoCloseable {
         return deployment.timeout();
     }
 
+    /** How long one reply may take. */
+    Duration replyTimeout() {
+        return ReadConnection.replyTimeout(deployment);
+    }
+
     /** The longest round-trip time to any connected server. */
     RoundTripTime roundTripTime() {
         synchronized (connections) {
@@ -176,20 +183,6 @@ final class Side implements AutoCloseable {
         return watcher == null
                 || watcher.current().shards().stream()
                         .anyMatch(shard -> shard.name().equals(name));
-    }
-
-    /** The shard of each slot, or null where none is known. */
-    @Nullable
-    String[] owners() {
-        String[] owners = new String[KeySlot.COUNT];
-        if (watcher != null) {
-            for (Shard shard : watcher.current().shards()) {
-                for (SlotRange range : shard.slots()) {
-                    Arrays.fill(owners, range.first(), range.last() + 1, shard.name());
-                }
-            }
-        }
-        return owners;
     }
 
     /** A connection to the current primary of a shard. */
@@ -256,6 +249,13 @@ final class Side implements AutoCloseable {
             connections.put(endpoint, opened);
             return opened;
         }
+    }
+
+    /** Opens a connection on which a server reports its changed keys; see {@link ChangeFeed#tracking}. The caller closes it. */
+    ChangeFeed track(NodeAddress address, ChangeFeed.Listener listener) throws RetryLaterException, InterruptedException {
+        ServerLinkOpener opener = new ServerLinkOpener(deployment);
+        return ChangeFeed.tracking(
+                events -> opener.open(loops, address, ReadConnection.CLIENT_NAME, events), address, replyTimeout(), listener);
     }
 
     CommandPermissions permissions(NodeAddress address) {

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.verify;
 
+import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.server.CommandStats;
@@ -38,8 +40,8 @@ final class SideInspector {
     /** The number of keys in each database, including expired keys that have not been removed yet. */
     Map<Integer, Long> keysByDatabase() throws InterruptedException {
         Map<Integer, Long> keys = new TreeMap<>();
-        for (String text : queryAll("INFO", "keyspace")) {
-            Keyspace.of(new InfoText(text)).forEach(line -> keys.merge(line.database(), line.keys(), Long::sum));
+        for (InfoText info : info("keyspace")) {
+            Keyspace.of(info).forEach(line -> keys.merge(line.database(), line.keys(), Long::sum));
         }
         return keys;
     }
@@ -90,27 +92,60 @@ final class SideInspector {
         return all;
     }
 
-    /** The slots that are migrating or importing. */
-    BitSet movingSlots() throws InterruptedException {
-        BitSet moving = new BitSet(KeySlot.COUNT);
-        if (side.isCluster()) {
-            for (String nodes : queryAll("CLUSTER", "NODES")) {
-                moving.or(NodeLine.movingSlots(nodes));
+    /** A section of INFO, from each primary. */
+    List<InfoText> info(String section) throws InterruptedException {
+        return queryAll("INFO", section).stream().map(InfoText::new).toList();
+    }
+
+    /** A value that differs after any write; null if a primary does not report its writes. */
+    @Nullable
+    List<String> writeCounters() throws InterruptedException {
+        List<String> counters = new ArrayList<>();
+        for (InfoText info : info("persistence")) {
+            String changes = info.field("rdb_changes_since_last_save");
+            if (changes == null) {
+                return null;
+            }
+            // A save or a restart resets the counter.
+            counters.add(changes + " " + info.field("rdb_saves") + " " + info.field("rdb_last_save_time"));
+        }
+        return counters;
+    }
+
+    /** The reply to HGETALL of a small hash in database 0; empty while the server redirects or loads, and null if it refuses. */
+    @Nullable
+    Reply hash(String key) throws InterruptedException {
+        byte[] name = key.getBytes(StandardCharsets.UTF_8);
+        Retries retries = new Retries(side);
+        while (true) {
+            List<Reply> fields = new ArrayList<>();
+            ReadCommand command = ReadCommand.of(
+                    (bytes, depth, index) ->
+                            fields.add(bytes == null ? Reply.Nil.NIL : new Reply.Bulk(ReadConnection.copy(bytes))),
+                    "HGETALL",
+                    name);
+            try {
+                side.connection(side.route(name), 0).execute(List.of(command));
+                String refusal = command.refusal();
+                return refusal == null || ErrorCode.of(refusal).isTransientForReads() ? new Reply.Many(fields) : null;
+            } catch (RedisException e) {
+                retries.backOffOrThrow(String.valueOf(e.getMessage()));
             }
         }
-        return moving;
+    }
+
+    SlotOwners slotOwners() throws InterruptedException {
+        if (!side.isCluster()) {
+            return SlotOwners.ofUnsharded(side.shards());
+        }
+        Map<String, String> nodesByShard = new TreeMap<>();
+        queryAll(any -> true, Text::new, "CLUSTER", "NODES").forEach((shard, reply) -> nodesByShard.put(shard, reply.text));
+        return SlotOwners.parse(nodesByShard);
     }
 
     /** The shards that own or import any of these slots. The primaries are queried, since the cached topology may lag. */
     List<String> shardsWith(BitSet slots) throws InterruptedException {
-        if (!side.isCluster() || slots.cardinality() == KeySlot.COUNT) {
-            return side.shards();
-        }
-        return queryAll(any -> true, Text::new, "CLUSTER", "NODES").entrySet().stream()
-                .filter(shard ->
-                        SlotView.parse(shard.getValue().text).ownedOrImporting().intersects(slots))
-                .map(Map.Entry::getKey)
-                .toList();
+        return slots.cardinality() == KeySlot.COUNT ? side.shards() : slotOwners().shardsWith(slots);
     }
 
     /** Maps each shard to its function libraries, and each library's name to its engine and code. */

@@ -13,10 +13,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Rereads the keys that differed between source and target (suspects), since a single difference may only be replication lag.
- *
- * <p>Each {@code Suspect} schedules its own next read, and decides its verdict. It is equal once both sides match, different if both stay
- * unchanged for a fifth of the timeout, and unsettled if it keeps changing until the timeout.
+ * Rereads the keys that have differed between source and target, or have changed (suspects). Each {@link Suspect} schedules its own next
+ * read, and decides its verdict.
  *
  * <p>One thread runs {@code call}. Any thread may add keys, and blocks while too many are pending.
  */
@@ -28,8 +26,11 @@ final class SuspectRechecker implements Callable<Boolean> {
     }
 
     private static final int MAX_PENDING = 20_000;
-    /** Bounds the memory of {@code known}. Beyond this size, a key that SCAN returns twice may be reported twice. */
-    private static final int MAX_REMEMBERED = 200_000;
+
+    /** Bounds the memory of {@code known}. Further verdicts go into a Bloom filter. */
+    private static final long MAX_REMEMBERED_BYTES = Math.min(32 << 20, Runtime.getRuntime().maxMemory() / 16);
+
+    private static final int KEY_OVERHEAD_BYTES = 128;
 
     /** How many keys are read together at low latency. */
     private static final int BATCH_KEYS = 256;
@@ -38,6 +39,7 @@ final class SuspectRechecker implements Callable<Boolean> {
     private static final long NANOS_PER_MILLI = 1_000_000;
 
     private final PairedReader sides;
+    private final WriteMonitor writes;
     private final long timeoutNanos;
     private final LongSupplier nanoClock;
     private final VerdictListener listener;
@@ -47,23 +49,35 @@ final class SuspectRechecker implements Callable<Boolean> {
     /** The keys that are pending, or were not found equal. A scan may return a key twice. */
     private final Set<ByteBuffer> known = new HashSet<>();
 
+    private long rememberedBytes;
+
+    /** The other keys that were not found equal; null while there are none. */
+    private @Nullable KeyBloomFilter forgotten;
+
     private int pendingCount;
     private boolean complete;
 
     /** @param timeoutNanos how long each key may keep changing */
-    SuspectRechecker(PairedReader sides, long timeoutNanos, LongSupplier nanoClock, VerdictListener listener) {
+    SuspectRechecker(PairedReader sides, WriteMonitor writes, long timeoutNanos, LongSupplier nanoClock, VerdictListener listener) {
         this.sides = sides;
+        this.writes = writes;
         this.timeoutNanos = timeoutNanos;
         this.nanoClock = nanoClock;
         this.listener = listener;
     }
 
-    /** Adds a key; blocks while too many are pending. */
-    synchronized void add(byte[] key) throws InterruptedException {
+    /**
+     * Adds a key; blocks while too many are pending.
+     *
+     * @param mayBeRepeated whether the key may have been added long ago. Only then is it worth the Bloom filter's false positives, which
+     *     lower the count of keys that are not equal
+     */
+    synchronized void add(byte[] key, boolean mayBeRepeated) throws InterruptedException {
         while (pendingCount >= MAX_PENDING) {
             wait();
         }
-        if (known.add(ByteBuffer.wrap(key))) {
+        if (!(mayBeRepeated && forgotten != null && forgotten.mightContain(key)) && known.add(ByteBuffer.wrap(key))) {
+            writes.watch(key);
             pendingCount++;
             waiting.add(new Suspect(key, timeoutNanos, nanoClock.getAsLong()));
         }
@@ -114,19 +128,36 @@ final class SuspectRechecker implements Callable<Boolean> {
     }
 
     private void recheck(List<Suspect> due) throws InterruptedException {
+        long caughtUpNanos = writes.caughtUpNanos();
         long startNanos = nanoClock.getAsLong();
+        List<Suspect> toRead = new ArrayList<>();
+        for (Suspect suspect : due) {
+            if (suspect.postpone(writesOf(suspect, caughtUpNanos), startNanos)) {
+                requeueOrFinish(suspect, Suspect.Verdict.AGAIN);
+            } else {
+                toRead.add(suspect);
+            }
+        }
+        if (toRead.isEmpty()) {
+            return;
+        }
         List<Both<KeyState>> states =
-                sides.readStates(due.stream().map(Suspect::key).toList());
-        for (int i = 0; i < due.size(); i++) {
-            Suspect suspect = due.get(i);
-            Both<KeyState> current = states.get(i);
+                sides.readStates(toRead.stream().map(Suspect::key).toList());
+        writes.awaitReports();
+        long nowNanos = nanoClock.getAsLong();
+        for (int i = 0; i < toRead.size(); i++) {
+            Suspect suspect = toRead.get(i);
             Suspect.Verdict verdict =
-                    suspect.evaluate(current.source(), current.target(), startNanos, nanoClock.getAsLong());
+                    suspect.evaluate(states.get(i), writesOf(suspect, caughtUpNanos), startNanos, nowNanos);
             if (verdict == Suspect.Verdict.DIFFERENT || verdict == Suspect.Verdict.UNSETTLED) {
                 listener.onVerdict(suspect, verdict);
             }
             requeueOrFinish(suspect, verdict);
         }
+    }
+
+    private Suspect.Writes writesOf(Suspect suspect, long caughtUpNanos) {
+        return new Suspect.Writes(caughtUpNanos, writes.lastChangeNanos(suspect.key()), writes.isTracking());
     }
 
     private synchronized void requeueOrFinish(Suspect suspect, Suspect.Verdict verdict) {
@@ -135,8 +166,18 @@ final class SuspectRechecker implements Callable<Boolean> {
             return;
         }
         pendingCount--;
-        if (verdict == Suspect.Verdict.EQUAL || known.size() > MAX_REMEMBERED) {
-            known.remove(ByteBuffer.wrap(suspect.key()));
+        byte[] key = suspect.key();
+        writes.unwatch(key);
+        if (verdict == Suspect.Verdict.EQUAL) {
+            known.remove(ByteBuffer.wrap(key));
+        } else if (rememberedBytes < MAX_REMEMBERED_BYTES) {
+            rememberedBytes += key.length + KEY_OVERHEAD_BYTES;
+        } else {
+            known.remove(ByteBuffer.wrap(key));
+            if (forgotten == null) {
+                forgotten = new KeyBloomFilter(Long.MAX_VALUE, MAX_REMEMBERED_BYTES, nanoClock.getAsLong());
+            }
+            forgotten.add(key);
         }
         notifyAll();
     }

@@ -24,9 +24,9 @@ import java.util.function.Consumer;
  * VerifyResult result = Verify.between(source, target).run();
  * }</pre>
  *
- * <p>Both sides may be written to meanwhile, so a key that differs is read again. It is reported as different once neither side has changed
- * for a fifth of the {@code patience} timeout: by default, 2 of 10 s. The target must not lag by more than that. A key that keeps
- * changing for the whole timeout is reported as unsettled.
+ * <p>Both sides may be written to meanwhile, so a key that differs or changes is read again. It is equal only if it stayed unchanged in the
+ * source until the target had caught up and was read. It is different once the target has caught up and neither side has changed for a fifth
+ * of the {@link #patience}. A key that keeps changing for the whole patience is unsettled.
  *
  * <p>It ignores the keys that begin with {@code lockstep:ck:}, in which a copy stores its progress, and a server's internals: encodings,
  * access times, idle times of consumers. Not thread-safe; may run several times.
@@ -196,7 +196,8 @@ public final class Verify {
 
     /**
      * How long a key may keep changing on either side; 10 s if not set. A key differs if it stays unchanged and different for a
-     * fifth of this time. So set it to five times the lag that the target may have.
+     * fifth of this time. If the target is fed neither by {@code Sync} with PSYNC nor by REPLICAOF, its lag is unknown, and
+     * taken to be a twentieth of this time.
      *
      * @throws IllegalArgumentException if it is not positive
      */
@@ -223,7 +224,7 @@ public final class Verify {
      * @throws InterruptedException if this thread is interrupted, which is how to stop it
      */
     public VerifyResult run() throws InterruptedException {
-        return VerifyRun.compare(settings());
+        return VerifyRun.compare(settings(), /* monitorsWrites= */ true);
     }
 
     /**

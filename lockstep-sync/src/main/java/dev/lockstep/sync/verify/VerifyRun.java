@@ -1,5 +1,6 @@
 package dev.lockstep.sync.verify;
 
+import dev.lockstep.topology.SlotRange;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyFilter;
@@ -43,8 +44,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class VerifyRun implements AutoCloseable {
     /* Per database: every key of the source is read on both sides and compared by digests, unless the QuickPass proves it equal. Then
-     * the target is searched for keys that the source lacks. A key that seems to differ (a suspect) goes to the SuspectRechecker, which
-     * reads it repeatedly until it is equal, different, or unsettled (it keeps changing). */
+     * the target is searched for keys that the source lacks. A key that seems to differ, or has changed around its read (a suspect), goes
+     * to the SuspectRechecker, which reads it repeatedly until it is equal, different, or unsettled (it keeps changing). */
 
     /** The threads for watching the topologies. Each side has its own event loops for reading keys. */
     private static final int IO_THREADS = 2;
@@ -61,12 +62,8 @@ final class VerifyRun implements AutoCloseable {
     private final RateLimiter rate;
     private final Map<DatabasePair, PairedReader> readers = new ConcurrentHashMap<>();
     private final AtomicLong keysInPhase = new AtomicLong();
-    private final AtomicLong differing = new AtomicLong();
-    private final AtomicLong unsettled = new AtomicLong();
-    /** Written only by the rechecker's thread while that runs. */
-    private final List<Difference> differences = new ArrayList<>();
-
-    private final List<Difference> unsettledKeys = new ArrayList<>();
+    private final Verdicts verdicts;
+    private final WriteMonitor writes;
     private final List<String> coverageWarnings = new ArrayList<>();
     /** The databases of the target that have been searched for keys that the source lacks. */
     private final Set<Integer> searchedDatabases = new HashSet<>();
@@ -74,13 +71,17 @@ final class VerifyRun implements AutoCloseable {
     private long comparedKeys;
 
     /** This object closes the network threads and both sides. */
-    private VerifyRun(NetworkThreads network, Side source, Side target, VerifySettings settings) {
+    private VerifyRun(NetworkThreads network, Side source, Side target, VerifySettings settings, boolean monitorsWrites) {
         this.network = network;
         this.source = source;
         this.target = target;
         this.settings = settings;
         SecureRandom random = new SecureRandom();
         this.hashKey = new HashKey(random.nextLong(), random.nextLong());
+        this.verdicts = new Verdicts(settings.maxReportedKeys());
+        this.writes = monitorsWrites
+                ? new LiveWriteMonitor(source, target, settings.settleTimeout(), hashKey.first())
+                : WriteMonitor.NONE;
         this.startNanos = source.nanoClock().getAsLong();
         this.rate = new RateLimiter(settings.maxKeysPerSecond(), source.nanoClock());
         AtomicLong number = new AtomicLong();
@@ -91,8 +92,12 @@ final class VerifyRun implements AutoCloseable {
         });
     }
 
-    /** Connects to both sides. */
-    static VerifyRun open(VerifySettings settings) throws InterruptedException {
+    /**
+     * Connects to both sides.
+     *
+     * @param monitorsWrites false for a cut-over; see {@link WriteMonitor#NONE}
+     */
+    static VerifyRun open(VerifySettings settings, boolean monitorsWrites) throws InterruptedException {
         LongSupplier nanoClock = System::nanoTime;
         // Start Netty on another thread: starting it clears the caller's interrupt flag.
         NetworkThreads threads = CompletableFuture.supplyAsync(() -> NetworkThreads.start(IO_THREADS))
@@ -101,7 +106,7 @@ final class VerifyRun implements AutoCloseable {
         try {
             from = Side.open("source", settings.source(), threads.resources(), nanoClock);
             Side to = Side.open("target", settings.target(), threads.resources(), nanoClock);
-            return new VerifyRun(threads, from, to, settings);
+            return new VerifyRun(threads, from, to, settings, monitorsWrites);
         } catch (RuntimeException | InterruptedException e) {
             if (from != null) {
                 from.close();
@@ -115,8 +120,8 @@ final class VerifyRun implements AutoCloseable {
     }
 
     /** Runs a whole comparison of keys and function libraries, from connecting to closing. */
-    static VerifyResult compare(VerifySettings settings) throws InterruptedException {
-        try (VerifyRun run = open(settings)) {
+    static VerifyResult compare(VerifySettings settings, boolean monitorsWrites) throws InterruptedException {
+        try (VerifyRun run = open(settings, monitorsWrites)) {
             run.compareAll(null);
             return run.result(run.compareFunctions());
         }
@@ -142,6 +147,12 @@ final class VerifyRun implements AutoCloseable {
         SideInspector atSource = new SideInspector(source);
         SideInspector atTarget = new SideInspector(target);
         requireTwoDeployments(uriDatabases, atSource, atTarget);
+        if (!BackgroundTasks.join(inBackground(writes::start), this::reportWaiting)) {
+            coverageWarnings.add("the target lags behind the source by more than the patience, so keys may have matched"
+                    + " by chance. Compare again when it has caught up, or increase --patience");
+        }
+        long beganNanos = nowNanos();
+        List<Map<String, Long>> swaps = deferred == null ? swapCounts() : null;
         Map<Integer, Long> sourceKeys = atSource.keysByDatabase();
         Map<Integer, Long> targetKeys = atTarget.keysByDatabase();
         List<DatabasePair> pairs = pairs(uriDatabases, sourceKeys, targetKeys);
@@ -149,16 +160,34 @@ final class VerifyRun implements AutoCloseable {
             Both<Long> totals = new Both<>(
                     settings.estimateInSlots(sourceKeys.getOrDefault(pair.source(), 0L)),
                     settings.estimateInSlots(targetKeys.getOrDefault(pair.target(), 0L)));
-            compareDatabase(pair, totals, deferred);
+            compareDatabase(pair, totals, beganNanos, deferred);
             if (deferred == null) {
                 source.disconnect(pair.source());
                 target.disconnect(pair.target());
             }
         }
+        if (swaps != null && !swaps.equals(swapCounts())) {
+            coverageWarnings.add("a client ran SWAPDB during the comparison, so keys may have been missed. Compare again");
+        }
         if (comparedKeys == 0 && !settings.allowsEmptySelection() && selectsNothing(pairs, sourceKeys.keySet())) {
             coverageWarnings.add(
                     "the source has keys, but none of them is selected. Check --include, --exclude and the database numbers");
         }
+    }
+
+    private void reportWaiting() {
+        settings.listener().onProgress(new VerifyProgress(Phase.COMPARE, 0, 0, 0, 0, 0, 0, elapsed()));
+    }
+
+    /** SWAPDB replaces the keys under a scan's cursor, and tracking does not report it. */
+    private List<Map<String, Long>> swapCounts() throws InterruptedException {
+        List<Map<String, Long>> counts = new ArrayList<>();
+        for (Side side : List.of(source, target)) {
+            if (!side.isCluster()) {
+                counts.add(new SideInspector(side).callCounts(Set.of("swapdb")));
+            }
+        }
+        return counts;
     }
 
     /** Whether the selection misses all keys of a source that has some. Looks at all slots, since one member's share may well be empty. */
@@ -225,7 +254,7 @@ final class VerifyRun implements AutoCloseable {
         Future<?> recheckTask = inBackground(rechecker);
         Future<?> adding = inBackground(() -> {
             for (byte[] name : names) {
-                rechecker.add(name);
+                rechecker.add(name, /* mayBeRepeated= */ false);
             }
             rechecker.complete();
             return true;
@@ -254,22 +283,11 @@ final class VerifyRun implements AutoCloseable {
 
     /** Forgets which keys were found to differ or to be unsettled. No rechecker may be running. */
     void clearVerdicts() {
-        differing.set(0);
-        unsettled.set(0);
-        differences.clear();
-        unsettledKeys.clear();
+        verdicts.clear();
     }
 
     VerifyResult result(List<String> functions) {
-        return new VerifyResult(
-                comparedKeys,
-                differing.get(),
-                unsettled.get(),
-                differences,
-                unsettledKeys,
-                functions,
-                coverageWarnings,
-                elapsed());
+        return verdicts.toResult(comparedKeys, functions, coverageWarnings, elapsed());
     }
 
     Side target() {
@@ -328,9 +346,10 @@ final class VerifyRun implements AutoCloseable {
         DifferenceExplainer explainer = new DifferenceExplainer(sides);
         return new SuspectRechecker(
                 sides,
+                writes,
                 settleTimeout.toNanos(),
                 source.nanoClock(),
-                (suspect, verdict) -> onVerdict(pair, suspect, verdict, explainer));
+                (suspect, verdict) -> verdicts.add(pair.source(), suspect, verdict, explainer));
     }
 
     /** A deployment that is compared with itself is always equal, which would hide a wrong URI. */
@@ -360,7 +379,7 @@ final class VerifyRun implements AutoCloseable {
      * Compares one database in three phases: COMPARE scans the source, EXTRA scans the target for keys that the first scan has not seen, and
      * SETTLE waits for the suspects' verdicts. Each scan returns the slots in which a migration may have hidden keys.
      */
-    private void compareDatabase(DatabasePair pair, Both<Long> totals, @Nullable DeferredKeys deferred)
+    private void compareDatabase(DatabasePair pair, Both<Long> totals, long beganNanos, @Nullable DeferredKeys deferred)
             throws InterruptedException {
         PairedReader sides = readerFor(pair);
         SuspectRechecker rechecker = newRechecker(pair, sides, settings.settleTimeout());
@@ -368,11 +387,17 @@ final class VerifyRun implements AutoCloseable {
         QuickPass quickPass = new QuickPass(source, target, pair, settings.map(), hashKey);
         ExtraKeySearch extraKeys = new ExtraKeySearch(
                 quickPass, sides, totals.source(), hashKey.first(), searchedDatabases.add(pair.target()));
-        BatchExecutor.Work addSuspects = names -> addSuspects(pair, names, rechecker, deferred);
         KeyScan ofSource = new KeyScan(
                 source, pair.source(), settings.filter(), settings.slots(), settings.settleTimeout(), rate, threads);
-        Checks equality = new Checks(extraKeys::markCompared, quickPass::notProvenEqual, sides::unequal);
-        Future<BitSet> comparing = inBackground(() -> scan(ofSource, equality, addSuspects));
+        BatchExecutor.Work addSuspects = names -> addSuspects(pair, names, ofSource.hasRepeated(), rechecker, deferred);
+        UnconfirmedReads reads = new UnconfirmedReads(writes, addSuspects);
+        Checks equality = new Checks(
+                extraKeys::markCompared, reads.recording(quickPass::notProvenEqual), reads.recording(sides::unequal));
+        Future<BitSet> comparing = inBackground(() -> {
+            BitSet missedSlots = scan(ofSource, equality, addSuspects);
+            reads.confirm();
+            return missedSlots;
+        });
         warnOfMissedSlots(
                 source, await(recheckTask, comparing, progress(Phase.COMPARE, pair, totals.source(), rechecker)));
         comparedKeys += ofSource.keyCount();
@@ -383,11 +408,15 @@ final class VerifyRun implements AutoCloseable {
         KeyScan ofTarget = new KeyScan(
                 target, pair.target(), filter, settings.slotsAtTarget(), settings.settleTimeout(), rate, threads);
         Checks existence = new Checks(settings::sourceNames, extraKeys::findCandidates, extraKeys::findSuspects);
-        Future<BitSet> searching = inBackground(() -> scan(ofTarget, existence, addSuspects));
+        Future<BitSet> searching = inBackground(() -> scan(ofTarget, existence, names -> addSuspects(pair, names, ofTarget.hasRepeated(), rechecker, deferred)));
         warnOfMissedSlots(
                 target, await(recheckTask, searching, progress(Phase.EXTRA, pair, totals.target(), rechecker)));
-        if (deferred == null) { // a caller that defers keys also tracks those that are created
-            extraKeys.warnIfOverfull(pair.source(), ofSource.keyCount());
+        writes.awaitReports();
+        if (writes.lastChangeNanos() >= beganNanos) {
+            String overflow = extraKeys.describeOverflow(pair.source(), ofSource.keyCount());
+            if (overflow != null) {
+                coverageWarnings.add(overflow);
+            }
         }
         keysInPhase.set(0);
         rechecker.complete();
@@ -400,11 +429,7 @@ final class VerifyRun implements AutoCloseable {
      *
      * @param select returns the source names of the keys that are to be checked
      */
-    private record Checks(UnaryOperator<List<byte[]>> select, Check quick, Check full) {}
-
-    private interface Check {
-        List<byte[]> failing(List<byte[]> names) throws InterruptedException;
-    }
+    private record Checks(UnaryOperator<List<byte[]>> select, BatchCheck quick, BatchCheck full) {}
 
     /**
      * Checks the keys of a scan. The full checks have their own threads, so that their round trips overlap those of the quick checks.
@@ -438,14 +463,14 @@ final class VerifyRun implements AutoCloseable {
     }
 
     private static void addSuspects(
-            DatabasePair pair, List<byte[]> names, SuspectRechecker rechecker, @Nullable DeferredKeys deferred)
+            DatabasePair pair, List<byte[]> names, boolean mayBeRepeated, SuspectRechecker rechecker, @Nullable DeferredKeys deferred)
             throws InterruptedException {
         if (deferred != null) {
             deferred.add(pair.source(), names);
             return;
         }
         for (byte[] name : names) {
-            rechecker.add(name);
+            rechecker.add(name, mayBeRepeated);
         }
     }
 
@@ -455,8 +480,8 @@ final class VerifyRun implements AutoCloseable {
                 pair.source(),
                 keysInPhase.get(),
                 total,
-                differing.get(),
-                unsettled.get(),
+                verdicts.differing(),
+                verdicts.unsettled(),
                 rechecker.pendingCount(),
                 elapsed());
     }
@@ -476,49 +501,8 @@ final class VerifyRun implements AutoCloseable {
         if (!overlooked.isEmpty()) {
             coverageWarnings.add("slots of the " + side.name()
                     + " were still being migrated when the comparison ended, so keys in them may have been missed."
-                    + " Affected slots: " + KeyScan.formatSlots(overlooked));
+                    + " Affected slots: " + SlotRange.abbreviate(SlotRange.of(overlooked)));
         }
-    }
-
-    private void onVerdict(DatabasePair pair, Suspect suspect, Suspect.Verdict verdict, DifferenceExplainer explainer)
-            throws InterruptedException {
-        boolean differs = verdict == Suspect.Verdict.DIFFERENT;
-        (differs ? differing : unsettled).incrementAndGet();
-        List<Difference> list = differs ? differences : unsettledKeys;
-        if (list.size() < settings.maxReportedKeys()) {
-            list.add(new Difference(
-                    pair.source(),
-                    KeyText.of(suspect.key()),
-                    differs ? explainer.explain(suspect) : whyUnsettled(suspect)));
-        }
-    }
-
-    private static List<Finding> whyUnsettled(Suspect suspect) {
-        KeyState source = suspect.states().source();
-        if (suspect.differsOnlyInDump()) {
-            return List.of(new Finding(
-                    Kind.VALUE,
-                    "the DUMP payloads differ, but the values may still be equal; type " + source.type()
-                            + " can be compared only with DUMP"));
-        }
-        if (suspect.kinds().isEmpty()) {
-            return List.of(
-                    new Finding(Kind.VALUE, "the key could not be read completely: it kept changing, or is too large"));
-        }
-        return suspect.kinds().stream()
-                .map(kind -> new Finding(
-                        kind,
-                        "kept changing; "
-                                + switch (kind) {
-                                    case MISSING -> "missing in the target at the last check";
-                                    case EXTRA -> "only in the target at the last check";
-                                    default ->
-                                        "last difference: "
-                                                + kind.name()
-                                                        .toLowerCase(Locale.ROOT)
-                                                        .replace('_', ' ');
-                                }))
-                .toList();
     }
 
     private Duration elapsed() {
@@ -529,7 +513,8 @@ final class VerifyRun implements AutoCloseable {
     public void close() {
         try (network;
                 source;
-                target) {
+                target;
+                writes) {
             threads.shutdownNow();
         }
     }

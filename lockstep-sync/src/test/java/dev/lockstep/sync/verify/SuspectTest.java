@@ -6,6 +6,7 @@ import static dev.lockstep.sync.verify.Suspect.Verdict.EQUAL;
 import static dev.lockstep.sync.verify.Suspect.Verdict.UNSETTLED;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.sync.verify.PairedReader.Both;
 import dev.lockstep.sync.internal.key.HashKey;
 import java.nio.ByteBuffer;
 import java.util.Set;
@@ -33,14 +34,64 @@ class SuspectTest {
     }
 
     private Suspect.Verdict during(double began, double ended, int source, int target) {
-        return suspect.evaluate(
+        return evaluate(
                 state("string", source), state("string", target), (long) (began * SECOND), (long) (ended * SECOND));
     }
 
+    /** With a target that has caught up, and no reported change. */
+    private Suspect.Verdict evaluate(KeyState source, KeyState target, long beganNanos, long endedNanos) {
+        Suspect.Writes none = new Suspect.Writes(Long.MAX_VALUE, Long.MIN_VALUE, true);
+        return suspect.evaluate(new Both<>(source, target), none, beganNanos, endedNanos);
+    }
+
+    private Suspect.Verdict at(double seconds, int source, int target, Suspect.Writes writes) {
+        long nanos = (long) (seconds * SECOND);
+        return suspect.evaluate(new Both<>(state("string", source), state("string", target)), writes, nanos, nanos);
+    }
+
+    private static Suspect.Writes tracked(double caughtUp, double lastChange) {
+        return new Suspect.Writes((long) (caughtUp * SECOND), (long) (lastChange * SECOND), true);
+    }
+
+    private static Suspect.Writes untracked(double caughtUp) {
+        return new Suspect.Writes((long) (caughtUp * SECOND), Long.MAX_VALUE, false);
+    }
+
     @Test
-    void whatIsEqualAtAnyLookIsEqual() {
-        assertThat(at(0, 1, 2)).isEqualTo(AGAIN);
-        assertThat(at(0.1, 2, 2)).isEqualTo(EQUAL);
+    void aMatchCountsOnceTheTargetHasTheLastChange() {
+        assertThat(at(1, 2, 2, tracked(0.5, 0.9))).isEqualTo(AGAIN);
+        assertThat(at(2, 2, 2, tracked(1.5, 1.9))).as("changed and changed back").isEqualTo(AGAIN);
+        assertThat(at(2.5, 2, 2, tracked(2, 1.9))).isEqualTo(EQUAL);
+    }
+
+    @Test
+    void aKeyThatAlwaysMatchesButNeverRestsIsUnsettled() {
+        assertThat(at(0, 2, 2, tracked(-1, 0))).isEqualTo(AGAIN);
+        assertThat(suspect.postpone(tracked(8, 9), 9 * SECOND)).isTrue();
+        assertThat(suspect.postpone(tracked(9, 10), 10 * SECOND)).isFalse();
+        assertThat(at(10, 2, 2, tracked(9, 10))).isEqualTo(UNSETTLED);
+    }
+
+    @Test
+    void withoutTrackingAQuietKeyNeedsTwoReadings() {
+        assertThat(at(0, 2, 2, untracked(-1))).isEqualTo(AGAIN);
+        assertThat(at(0.1, 2, 2, untracked(0.05))).isEqualTo(EQUAL);
+    }
+
+    @Test
+    void withoutTrackingABusyKeyMustRest() {
+        assertThat(at(0, 2, 1, untracked(0))).isEqualTo(AGAIN);
+        assertThat(at(0.1, 2, 2, untracked(0.1))).isEqualTo(AGAIN);
+        assertThat(at(0.5, 2, 2, untracked(0.5))).isEqualTo(AGAIN);
+        assertThat(at(0.7, 2, 2, untracked(0.7))).isEqualTo(EQUAL);
+    }
+
+    @Test
+    void nothingDiffersWhileTheTargetIsBehind() {
+        assertThat(at(0, 2, 1, tracked(-20, 0))).isEqualTo(AGAIN);
+        assertThat(at(5, 2, 1, tracked(-15, 0))).isEqualTo(AGAIN);
+        assertThat(at(10, 2, 1, tracked(-10, 0))).isEqualTo(UNSETTLED);
+        assertThat(suspect.isWaitingForTarget()).isTrue();
     }
 
     @Test
@@ -104,9 +155,9 @@ class SuspectTest {
 
     @Test
     void whatIsNotUnderstoodAndDiffersIsUnsettled() {
-        assertThat(suspect.evaluate(state("vectorset", 1), state("vectorset", 2), 0, 0))
+        assertThat(evaluate(state("vectorset", 1), state("vectorset", 2), 0, 0))
                 .isEqualTo(AGAIN);
-        assertThat(suspect.evaluate(state("vectorset", 1), state("vectorset", 2), 3 * SECOND, 3 * SECOND))
+        assertThat(evaluate(state("vectorset", 1), state("vectorset", 2), 3 * SECOND, 3 * SECOND))
                 .isEqualTo(UNSETTLED);
     }
 
@@ -114,8 +165,8 @@ class SuspectTest {
     void whatCannotBeReadAsAWholeIsUnsettled() {
         KeyState torn =
                 new KeyState("hash", Expiry.NEVER, new ValueDigest(KEY.newHasher()), 0, false, ContentSize.NONE);
-        assertThat(suspect.evaluate(torn, torn, 0, 0)).isEqualTo(AGAIN);
-        assertThat(suspect.evaluate(torn, torn, 9 * SECOND, 9 * SECOND)).isEqualTo(AGAIN);
-        assertThat(suspect.evaluate(torn, torn, 10 * SECOND, 10 * SECOND)).isEqualTo(UNSETTLED);
+        assertThat(evaluate(torn, torn, 0, 0)).isEqualTo(AGAIN);
+        assertThat(evaluate(torn, torn, 9 * SECOND, 9 * SECOND)).isEqualTo(AGAIN);
+        assertThat(evaluate(torn, torn, 10 * SECOND, 10 * SECOND)).isEqualTo(UNSETTLED);
     }
 }

@@ -9,18 +9,8 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-/** The small rules of a comparison: slots as text, advice, functions, the rate. */
+/** The small rules of a comparison: advice, functions, the rate. */
 class VerifyPartsTest {
-
-    @Test
-    void slotsAreShownAsRanges() {
-        BitSet moving = new BitSet();
-        moving.set(77);
-        moving.set(93);
-        assertThat(KeyScan.formatSlots(moving)).isEqualTo("77, 93");
-        moving.set(78);
-        assertThat(KeyScan.formatSlots(moving)).isEqualTo("77-78, 93");
-    }
 
     @Test
     void onlyAMissingPermissionIsAdvisedToBeGranted() {

@@ -15,6 +15,9 @@ public final class KeyText {
     /** How many bytes an excerpt has at most. */
     private static final int MAX_SHOWN_BYTES = 100;
 
+    /** A report shows a key whole up to this length. */
+    private static final int MAX_REPORTED_BYTES = 1_024;
+
     private KeyText() {}
 
     public static String of(byte[] key) {
@@ -43,7 +46,12 @@ public final class KeyText {
                 : excerpt(shown.getBytes(StandardCharsets.UTF_8)) + " (SHA-1 " + fingerprint(key) + ")";
     }
 
-    /** The same for a key within an array. */
+    /** A key for a report that lists keys: whole, or if it is very long, its beginning, its length and the beginning of its SHA-1. */
+    public static String forReport(byte[] key) {
+        return key.length <= MAX_REPORTED_BYTES ? of(key) : excerpt(key) + " (SHA-1 " + fingerprint(key) + ")";
+    }
+
+    /** As {@link #abbreviate(byte[])}, for a key within an array. */
     public static String abbreviate(byte[] data, int from, int length) {
         return abbreviate(Arrays.copyOfRange(data, from, from + length));
     }

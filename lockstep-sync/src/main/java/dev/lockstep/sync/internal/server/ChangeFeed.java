@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.server;
 
+import java.time.Duration;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
@@ -44,6 +45,11 @@ public final class ChangeFeed implements AutoCloseable {
         void onDisconnected(String reason);
     }
 
+    /** Opens the connection of a feed. */
+    public interface Connector {
+        CompletableFuture<ServerLink> open(ServerLink.Listener events);
+    }
+
     /** The underlying asynchronous connection. This class decodes its raw input, in which replies and notifications are mixed. */
     private final ServerLink link;
 
@@ -69,7 +75,13 @@ public final class ChangeFeed implements AutoCloseable {
      */
     public static ChangeFeed tracking(ServerAccess access, NodeAddress node, Listener listener)
             throws RetryLaterException, InterruptedException {
-        return open(access, node, listener, "HELLO 3", "CLIENT TRACKING ON BCAST");
+        return tracking(connector(access, node), node, access.deployment().timeout(), listener);
+    }
+
+    /** The same for a caller that has its own event loops. */
+    public static ChangeFeed tracking(Connector connector, NodeAddress node, Duration timeout, Listener listener)
+            throws RetryLaterException, InterruptedException {
+        return open(connector, node, timeout, listener, "HELLO 3", "CLIENT TRACKING ON BCAST");
     }
 
     /**
@@ -81,21 +93,25 @@ public final class ChangeFeed implements AutoCloseable {
      */
     public static ChangeFeed events(ServerAccess access, NodeAddress node, Listener listener)
             throws RetryLaterException, InterruptedException {
-        return open(access, node, listener, "PSUBSCRIBE " + EVENT_CHANNEL_PREFIX + "*__:*");
+        return open(connector(access, node), node, access.deployment().timeout(), listener, "PSUBSCRIBE " + EVENT_CHANNEL_PREFIX + "*__:*");
     }
 
-    private static ChangeFeed open(ServerAccess access, NodeAddress node, Listener listener, String... commands)
+    private static Connector connector(ServerAccess access, NodeAddress node) {
+        return events -> access.openLink(node, "lockstep-feed", events);
+    }
+
+    private static ChangeFeed open(Connector connector, NodeAddress node, Duration timeout, Listener listener, String... commands)
             throws RetryLaterException, InterruptedException {
         CompletableFuture<Message> disconnect = new CompletableFuture<>();
-        var opening = access.openLink(node, "lockstep-feed", disconnect::complete);
+        var opening = connector.open(disconnect::complete);
         boolean started = false;
         try {
             ServerLink link =
-                    ServerAccess.await(opening, node, access.deployment().timeout());
+                    ServerAccess.await(opening, node, timeout);
             ChangeFeed feed = new ChangeFeed(link, listener);
             var unused = disconnect.thenAccept(reason -> link.runOnLoop(() -> feed.onLinkClosed(reason)));
             ServerConnection connection =
-                    new ServerConnection(link, access.deployment().timeout());
+                    new ServerConnection(link, timeout);
             for (String text : commands) {
                 RespCommand command = RespCommand.of(text.split(" "));
                 if (connection.awaitOrError(feed.call(command), command) instanceof Reply.Failure failure) {

@@ -1,0 +1,10 @@
+package dev.lockstep.sync.verify;
+
+import java.util.List;
+
+/** One step through which the keys of a scan go. */
+interface BatchCheck {
+
+    /** Returns the keys that need the next step. */
+    List<byte[]> failing(List<byte[]> names) throws InterruptedException;
+}
