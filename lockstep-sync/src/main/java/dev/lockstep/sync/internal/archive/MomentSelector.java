@@ -448,9 +448,10 @@ public final class MomentSelector {
         }
         List<String> warnings = new ArrayList<>(initialWarnings);
         if (!uncoveredSlots.isEmpty()) {
-            warnings.add("No shard in this restore point covers slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
-                    + ". If these slots were assigned on the source, then " + file.path()
-                    + " is damaged, and the keys in these slots will not be restored");
+            warnings.add(
+                    "No shard in this restore point covers slots " + SlotRange.abbreviate(SlotRange.of(uncoveredSlots))
+                            + ". If these slots were assigned on the source, then " + file.path()
+                            + " is damaged, and the keys in these slots will not be restored");
         }
         boolean isNamed = !file.name().isEmpty();
         // The second argument says whether the moment is exact. The empty list means that no salvage has left anything

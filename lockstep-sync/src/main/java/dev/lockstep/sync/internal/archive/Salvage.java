@@ -123,7 +123,7 @@ final class Salvage {
         }
         losses.addAll(damage.values());
         if (!uncoveredSlots.isEmpty() && candidates.stream().allMatch(candidate -> candidate.slots != null)) {
-            losses.add("The keys in slots " + SlotRange.text(SlotRange.of(uncoveredSlots))
+            losses.add("The keys in slots " + SlotRange.abbreviate(SlotRange.of(uncoveredSlots))
                     + ", which have no usable snapshot, and any keys that were migrating to their shard");
         }
         return shards.isEmpty()

@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.archive.Retention;
 import dev.lockstep.sync.internal.backup.KeyCountDropDetector.Loss;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.Position;
+import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -319,7 +320,7 @@ final class IncidentTracker {
                         .anyMatch(flush -> flush.positionBefore
                                 .replicationId()
                                 .equals(shard.position().replicationId())))
-                .map(shard -> shard.slots().toString())
+                .map(shard -> SlotRange.abbreviate(shard.slots().toString()))
                 .toList();
         if (before.shards().size() == 1 || slots.isEmpty()) {
             return "";

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.archive.RecordedIncident;
 import dev.lockstep.sync.internal.archive.RecordedMoment;
 import dev.lockstep.sync.internal.backup.KeyCountSeries.Drop;
 import dev.lockstep.sync.internal.backup.KeyCountSeries.Sample;
+import dev.lockstep.topology.SlotRange;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collections;
@@ -424,7 +425,8 @@ final class KeyCountDropDetector {
                                         .equals(earlier.position().replicationId())
                                 && 2 * later.keyCount() < earlier.keyCount()
                                 && (later.keyCount() == 0 || earlier.keyCount() > RecordedIncident.SMALL_KEY_COUNT))
-                        .map(later -> "The shard with the slots " + later.slots() + " has come back with "
+                        .map(later -> "The shard with the slots "
+                                + SlotRange.abbreviate(later.slots().toString()) + " has come back with "
                                 + RecordedIncident.formatCount(later.keyCount()) + " of "
                                 + RecordedIncident.formatCount(earlier.keyCount())
                                 + " keys"))

@@ -94,7 +94,8 @@ final class SourcePrimaries implements AutoCloseable {
             }
         }
         if (primaries.isEmpty()) {
-            throw new RetryLaterException(Message.of("sync.source.slots-unowned", SlotRange.text(SlotRange.of(slots))));
+            throw new RetryLaterException(
+                    Message.of("sync.source.slots-unowned", SlotRange.abbreviate(SlotRange.of(slots))));
         }
         refreshSlots();
     }

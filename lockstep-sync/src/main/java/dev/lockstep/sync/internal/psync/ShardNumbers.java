@@ -16,7 +16,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -86,7 +85,8 @@ record ShardNumbers(
         }
         for (ShardRecord record : records) {
             if (!matched.containsKey(record) && !record.slots().isEmpty()) {
-                return fresh(shards, member, Message.of("sync.source.slots-gone", formatRanges(record.slots())));
+                return fresh(
+                        shards, member, Message.of("sync.source.slots-gone", SlotRange.abbreviate(record.slots())));
             }
         }
         Map<Integer, Shard> numbered = new TreeMap<>();
@@ -123,10 +123,6 @@ record ShardNumbers(
         }
         all.sort(Comparator.comparingInt(SharedSlots::slots).reversed());
         return all;
-    }
-
-    private static String formatRanges(List<SlotRange> slots) {
-        return slots.stream().map(range -> range.first() + "-" + range.last()).collect(Collectors.joining(", "));
     }
 
     /**
