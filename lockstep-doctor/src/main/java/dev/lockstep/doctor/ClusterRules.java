@@ -89,7 +89,7 @@ final class ClusterRules {
         if (hasKnownShards(facts) && !missing.isEmpty()) {
             reporter.error(
                     Location.CLUSTER,
-                    Message.of("doctor.uncovered-slots", SlotRange.text(missing)),
+                    Message.of("doctor.uncovered-slots", SlotRange.abbreviate(missing)),
                     Message.of("doctor.uncovered-slots.risk"),
                     slotFix(facts));
         }
@@ -126,7 +126,7 @@ final class ClusterRules {
     private static void slotMigration(ObservedFacts facts, Reporter reporter) {
         facts.servers().forEach(node -> {
             for (SlotMigration migration : node.migrations()) {
-                String slots = SlotRange.text(SlotRange.of(migration.slots()));
+                String slots = SlotRange.abbreviate(SlotRange.of(migration.slots()));
                 reporter.note(
                         node.where(),
                         migration.isImport()
@@ -180,7 +180,7 @@ final class ClusterRules {
             if (slots != null) {
                 reporter.error(
                         node.where(),
-                        problem.apply(node.where(), SlotRange.text(SlotRange.of(slots))),
+                        problem.apply(node.where(), SlotRange.abbreviate(SlotRange.of(slots))),
                         impact,
                         slotFix(facts));
             }

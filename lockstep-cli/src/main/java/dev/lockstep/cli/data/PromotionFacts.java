@@ -28,7 +28,8 @@ record PromotionFacts(
     record Shard(String slots, boolean complete, @Nullable Instant syncedUntil, String problem) {
 
         private String describe(Instant now) {
-            String label = slots.equals(SlotRange.ALL.brief()) ? "All slots: " : "Slots " + slots + ": ";
+            String label =
+                    slots.equals(SlotRange.ALL.brief()) ? "All slots: " : "Slots " + SlotRange.abbreviate(slots) + ": ";
             if (!complete) {
                 return (slots.isEmpty() ? "New source shard: " : label) + "incomplete, because " + problem + ".";
             }

@@ -2,6 +2,7 @@ package dev.lockstep.cli.data;
 
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.Restore;
+import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -62,7 +63,9 @@ record RestoreFacts(
         for (Folder folder : folders) {
             output.line(serverExecutable(Path.of(folder.path)) + " --appendonly yes --dir '"
                     + folder.path.replace("'", "'\\''") + "'"
-                    + (folders.size() > 1 ? " --port " + port++ + "  # slots " + folder.slots : ""));
+                    + (folders.size() > 1
+                            ? " --port " + port++ + "  # slots " + SlotRange.abbreviate(folder.slots)
+                            : ""));
         }
         String when = time + " (Unix time " + BigDecimal.valueOf(epochMillis, 3) + ")";
         if (!leftOut.isEmpty()) {

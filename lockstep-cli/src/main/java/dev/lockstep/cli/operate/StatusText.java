@@ -13,6 +13,7 @@ import dev.lockstep.cli.operate.DeploymentStatus.ShardStatus;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
 import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.SlotRange;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -119,7 +120,8 @@ final class StatusText {
     private static AttributedString shardHeading(ShardStatus shard) {
         String slots = shard.slots().isEmpty()
                 ? "no slots"
-                : "slots " + String.join(" ", shard.slots()) + " (" + formatNumber((long) shard.slotCount(), "") + ")";
+                : "slots " + SlotRange.abbreviate(String.join(" ", shard.slots())) + " ("
+                        + formatNumber((long) shard.slotCount(), "") + ")";
         return Table.styled(shard.name() + "  " + slots + ", epoch " + shard.epoch(), BOLD);
     }
 

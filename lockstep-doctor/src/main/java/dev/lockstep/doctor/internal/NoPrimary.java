@@ -38,6 +38,6 @@ public final class NoPrimary {
         }
         return shard.slots().isEmpty()
                 ? Message.of("doctor.no-primary.in-shard", shard.name(), problem)
-                : Message.of("doctor.no-primary.in-slots", SlotRange.text(shard.slots()), problem);
+                : Message.of("doctor.no-primary.in-slots", SlotRange.abbreviate(shard.slots()), problem);
     }
 }

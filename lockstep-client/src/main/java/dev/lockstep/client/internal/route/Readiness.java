@@ -37,7 +37,7 @@ public final class Readiness {
             return "no shard was known yet" + routes.environment.discoveryErrorSuffix();
         }
         return routes.isCluster() && !topology.uncovered().isEmpty()
-                ? "no shard owned the slots " + SlotRange.text(topology.uncovered())
+                ? "no shard owned the slots " + SlotRange.abbreviate(topology.uncovered())
                         + routes.environment.discoveryErrorSuffix()
                 : null;
     }

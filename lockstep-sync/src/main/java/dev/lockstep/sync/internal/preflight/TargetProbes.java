@@ -38,7 +38,7 @@ final class TargetProbes {
                 ? List.of()
                 : List.of(new Finding(
                         Weight.FAILS,
-                        "The target cluster has no owner for slots " + SlotRange.text(unserved)
+                        "The target cluster has no owner for slots " + SlotRange.abbreviate(unserved)
                                 + "; all 16,384 slots must be assigned",
                         "Assign them to a shard, for example with redis-cli --cluster fix"));
     }

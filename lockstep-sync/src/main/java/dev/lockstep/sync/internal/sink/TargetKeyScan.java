@@ -198,7 +198,7 @@ public final class TargetKeyScan {
             throw slotsMovingError(Message.of(
                     "sync.target.open-slots",
                     primary.address(),
-                    SlotRange.text(SlotRange.of(open)),
+                    SlotRange.abbreviate(SlotRange.of(open)),
                     primary.address()));
         }
         return view.owned();

@@ -47,7 +47,7 @@ public record ShardLayout(List<ShardEntry> shards) {
 
         @Override
         public String toString() {
-            return name + " owns " + slots + " by " + ownerId + " in epoch " + epoch;
+            return name + " owns " + SlotRange.abbreviate(slots) + " by " + ownerId + " in epoch " + epoch;
         }
     }
 

@@ -260,7 +260,7 @@ final class ClusterSwitchover {
     /** A failover of its source or its target aborts an atomic slot migration. */
     private void checkAtomicMigrations(NodeAddress primary) {
         for (SlotMigration migration : fetchMigrations(primary)) {
-            String objection = "slots " + SlotRange.text(SlotRange.of(migration.slots())) + " are being moved "
+            String objection = "slots " + SlotRange.abbreviate(SlotRange.of(migration.slots())) + " are being moved "
                     + (migration.isImport() ? "to " : "from ") + primary + ", and a switchover aborts that migration";
             if (!context.acceptsDifferences()) {
                 throw SwitchoverErrors.refused(
