@@ -6,6 +6,8 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.SwitchoverException;
 import dev.lockstep.topology.TopologyException;
+import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.OutOfMemory;
 import dev.lockstep.topology.internal.Spelling;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
@@ -201,11 +203,6 @@ public final class FailureHandler
     }
 
     private static String messageOf(Throwable failure) {
-        if (failure instanceof OutOfMemoryError) {
-            long megabytes = Runtime.getRuntime().maxMemory() >> 20;
-            return "Java ran out of memory with a heap of " + megabytes + " MB: " + failure.getMessage()
-                    + ". Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx" + 4 * megabytes + "m";
-        }
         if (failure instanceof TopologyException
                 || failure instanceof SwitchoverException
                 || failure instanceof ProxyException
@@ -214,6 +211,10 @@ public final class FailureHandler
                 || failure instanceof LocalRedisException
                 || failure instanceof UncheckedIOException) {
             return String.valueOf(failure.getMessage());
+        }
+        OutOfMemoryError outOfMemory = Causes.find(failure, OutOfMemoryError.class);
+        if (outOfMemory != null) {
+            return OutOfMemory.describe(outOfMemory).toString();
         }
         return "Unexpected error: " + maskPasswords(failure.toString())
                 + "\nThis is probably a bug. Rerun with --debug to get a stack trace, and report it.";

@@ -59,6 +59,53 @@ class SmallHeapIT {
         }
     }
 
+    private static void setLongKey(LocalDeployment servers, String value) {
+        servers.primary().command("SET", "k".repeat(LARGE), value);
+    }
+
+    @Test
+    void aKeyNameBeyondTheHeapIsNotBlamedOnTheServer() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            setLongKey(source, "1");
+            String from = "--from=" + source.uri() + "?connectTimeout=5000ms";
+            String to = "--to=" + target.uri() + "?connectTimeout=5000ms";
+            for (String[] args : List.of(
+                    new String[] {"verify", from, to},
+                    new String[] {"sync", from, to, "--way=key-by-key", "--spool=" + temp.resolve("spool")})) {
+                try (Child child = start(args)) {
+                    assertThat(child.end()).as(child.err()).isEqualTo(1);
+                    assertThat(child.err())
+                            .contains("ran out of memory", "JDK_JAVA_OPTIONS=-Xmx")
+                            .doesNotContain("available", "\tat ");
+                }
+            }
+        }
+    }
+
+    @Test
+    void aLongKeyNameIsComparedAndAbbreviated() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            setLongKey(source, "1");
+            setLongKey(target, "2");
+            try (Child verify = Child.start(
+                    temp,
+                    Map.of("JAVA_TOOL_OPTIONS", "-Xmx1g"),
+                    "verify",
+                    "--from=" + source.uri() + "?connectTimeout=5000ms",
+                    "--to=" + target.uri() + "?connectTimeout=5000ms")) {
+                assertThat(verify.line()).as(verify.err()).startsWith("DIFFERENT: 1 key compared, 1 different");
+                StringBuilder report = new StringBuilder();
+                for (String line = verify.line(); line != null; line = verify.line()) {
+                    report.append(line);
+                }
+                assertThat(report.length()).isLessThan(1_000);
+                assertThat(report).contains("k… (" + LARGE + " bytes) (SHA-1 ", "different content");
+            }
+        }
+    }
+
     @Test
     void aWrongChecksumStillMeansDamage() throws Exception {
         largeFile();

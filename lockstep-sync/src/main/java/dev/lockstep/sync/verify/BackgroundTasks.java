@@ -1,6 +1,8 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.OutOfMemory;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
@@ -41,6 +43,10 @@ final class BackgroundTasks {
     }
 
     static RuntimeException wrapFailure(@Nullable Throwable cause) {
+        OutOfMemoryError outOfMemory = Causes.find(cause, OutOfMemoryError.class);
+        if (outOfMemory != null) {
+            return SyncException.of(OutOfMemory.describe(outOfMemory), outOfMemory);
+        }
         return cause instanceof SyncException known
                 ? new SyncException(String.valueOf(known.getMessage()), known)
                 : new IllegalStateException("The comparison failed", cause);

@@ -17,13 +17,14 @@ final class ReadCommand {
     private final StreamedReply.ReplyHandler handler;
     private final boolean optional;
     private final Object[] args;
-    private long expectedBytes = SHORT_REPLY_BYTES;
+    private long expectedBytes;
     private @Nullable String refusal;
 
     private ReadCommand(StreamedReply.ReplyHandler handler, boolean optional, Object[] args) {
         this.handler = handler;
         this.optional = optional;
         this.args = args;
+        expecting(0);
     }
 
     /** @param args the name, then the arguments: texts, bytes or integers */
@@ -67,10 +68,19 @@ final class ReadCommand {
         return asking;
     }
 
-    /** Sets the estimated payload size of the reply. */
+    /** Sets the estimated payload size of the reply. The key counts too, since its name may be as long as any value. */
     ReadCommand expecting(long bytes) {
-        expectedBytes = SHORT_REPLY_BYTES + bytes;
+        expectedBytes = SHORT_REPLY_BYTES + bytes + keyBytes();
         return this;
+    }
+
+    private int keyBytes() {
+        for (Object arg : args) {
+            if (arg instanceof byte[] key) {
+                return key.length;
+            }
+        }
+        return 0;
     }
 
     long expectedBytes() {

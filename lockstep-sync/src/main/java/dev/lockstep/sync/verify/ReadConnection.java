@@ -84,8 +84,7 @@ final class ReadConnection implements AutoCloseable {
         ReplyDispatcher replies = new ReplyDispatcher();
         ServerLink link = connect(loops, deployment, address, replies);
         link.stream(replies::read);
-        ReadConnection node =
-                new ReadConnection(address, link, replies, replyTimeout(deployment), nanoClock);
+        ReadConnection node = new ReadConnection(address, link, replies, replyTimeout(deployment), nanoClock);
         if (database != 0) {
             node.select(database);
         }
@@ -268,7 +267,7 @@ final class ReadConnection implements AutoCloseable {
                     }
                     unanswered.remove();
                 }
-            } catch (RuntimeException | Error e) {
+            } catch (RuntimeException e) {
                 // At once, since more input can arrive before the link has closed.
                 onClosed(Message.verbatim(Causes.rootMessage(e)));
                 throw e;
@@ -340,6 +339,9 @@ final class ReadConnection implements AutoCloseable {
             }
             if (closeReason != null) {
                 close();
+                if (link.error() instanceof OutOfMemoryError error) { // a retry would get the same reply
+                    throw BackgroundTasks.wrapFailure(error);
+                }
                 throw new RedisException("the connection to " + address + " was lost: " + closeReason);
             }
         }

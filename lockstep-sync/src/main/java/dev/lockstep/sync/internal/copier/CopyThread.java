@@ -4,6 +4,7 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.internal.OutOfMemory;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -77,9 +78,8 @@ public abstract class CopyThread {
         } catch (RuntimeException e) {
             onExit(e);
         } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
-            String reason = e instanceof OutOfMemoryError
-                    ? "the JVM ran out of memory (" + e.getMessage() + "). Restart with a larger heap, such as"
-                            + " JDK_JAVA_OPTIONS=-Xmx1g; sync resumes where it stopped"
+            String reason = e instanceof OutOfMemoryError outOfMemory
+                    ? OutOfMemory.describe(outOfMemory) + "; sync resumes where it stopped"
                     : "an internal error occurred (" + e + ")";
             onExit(new OperatorNeededException(subject + " can no longer be copied, because " + reason, e));
             throw e;

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.failure;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.topology.internal.OutOfMemory;
 import java.util.concurrent.ExecutionException;
 
 /** A transient failure, such as a failover: the work in progress ends, and resumes from the progress recorded in the target. */
@@ -70,8 +71,16 @@ public final class RetryLaterException extends Exception implements Message.Carr
         return code;
     }
 
-    /** Reports the failure of a future. */
+    /**
+     * Reports the failure of a future.
+     *
+     * @throws OperatorNeededException if this process ran out of memory, since the same reply would not fit at the next attempt either
+     */
     public static RetryLaterException of(ExecutionException failure) {
+        OutOfMemoryError outOfMemory = Causes.find(failure, OutOfMemoryError.class);
+        if (outOfMemory != null) {
+            throw new OperatorNeededException(OutOfMemory.describe(outOfMemory), outOfMemory);
+        }
         Throwable cause = failure.getCause();
         Message message = causesMessage(cause == null ? failure : cause);
         return cause instanceof ErrorReplyException reply

@@ -1,12 +1,12 @@
 package dev.lockstep.sync.internal.server;
 
-import java.time.Duration;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import io.netty.buffer.ByteBuf;
+import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -93,25 +93,29 @@ public final class ChangeFeed implements AutoCloseable {
      */
     public static ChangeFeed events(ServerAccess access, NodeAddress node, Listener listener)
             throws RetryLaterException, InterruptedException {
-        return open(connector(access, node), node, access.deployment().timeout(), listener, "PSUBSCRIBE " + EVENT_CHANNEL_PREFIX + "*__:*");
+        return open(
+                connector(access, node),
+                node,
+                access.deployment().timeout(),
+                listener,
+                "PSUBSCRIBE " + EVENT_CHANNEL_PREFIX + "*__:*");
     }
 
     private static Connector connector(ServerAccess access, NodeAddress node) {
         return events -> access.openLink(node, "lockstep-feed", events);
     }
 
-    private static ChangeFeed open(Connector connector, NodeAddress node, Duration timeout, Listener listener, String... commands)
+    private static ChangeFeed open(
+            Connector connector, NodeAddress node, Duration timeout, Listener listener, String... commands)
             throws RetryLaterException, InterruptedException {
         CompletableFuture<Message> disconnect = new CompletableFuture<>();
         var opening = connector.open(disconnect::complete);
         boolean started = false;
         try {
-            ServerLink link =
-                    ServerAccess.await(opening, node, timeout);
+            ServerLink link = ServerAccess.await(opening, node, timeout);
             ChangeFeed feed = new ChangeFeed(link, listener);
             var unused = disconnect.thenAccept(reason -> link.runOnLoop(() -> feed.onLinkClosed(reason)));
-            ServerConnection connection =
-                    new ServerConnection(link, timeout);
+            ServerConnection connection = new ServerConnection(link, timeout);
             for (String text : commands) {
                 RespCommand command = RespCommand.of(text.split(" "));
                 if (connection.awaitOrError(feed.call(command), command) instanceof Reply.Failure failure) {
@@ -218,7 +222,7 @@ public final class ChangeFeed implements AutoCloseable {
     }
 
     private OperatorNeededException noAnswer(Message reason) {
-        return new OperatorNeededException(Message.of("sync.server.no-response", link.node(), reason));
+        return new OperatorNeededException(Message.of("sync.server.no-response", link.node(), reason), link.error());
     }
 
     @Override

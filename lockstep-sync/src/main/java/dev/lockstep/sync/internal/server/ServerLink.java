@@ -5,9 +5,12 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.OutOfMemory;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import io.netty.channel.Channel;
+import io.netty.channel.ChannelFutureListener;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
@@ -79,6 +82,13 @@ public final class ServerLink {
     private final RoundTripEstimator roundTrips;
     private final ReadPacer pacer;
 
+    /** Encrypting a write takes memory. Netty tells only the write's listeners if there is none. */
+    private final ChannelFutureListener writeListener = write -> {
+        if (!write.isSuccess() && Causes.find(write.cause(), OutOfMemoryError.class) != null) {
+            abort(write.cause());
+        }
+    };
+
     // Confined to the event loop.
     private final ReplyDecoder decoder = new ReplyDecoder(MAX_BULK_BYTES);
     private final ArrayDeque<Expected> expected = new ArrayDeque<>();
@@ -99,6 +109,9 @@ public final class ServerLink {
 
     /** Whether a MULTI is open, in which a keep-alive PING would be queued. */
     private boolean isInTransaction;
+
+    /** What has closed the connection, if that was an error of this process. It leaves a decoder in an unknown state. */
+    private volatile @Nullable Error error;
 
     private volatile boolean lost;
     private volatile boolean closedWithNothingPending;
@@ -153,6 +166,11 @@ public final class ServerLink {
 
     public boolean isLost() {
         return lost;
+    }
+
+    /** The error of this process that has closed the connection, such as a lack of memory; otherwise null. */
+    public @Nullable Error error() {
+        return error;
     }
 
     /** Whether the connection is closed, and the server had answered all requests. */
@@ -340,7 +358,7 @@ public final class ServerLink {
         while (requests.readableBytes() > WRITE_CHUNK_BYTES) {
             channel.write(requests.readRetainedSlice(WRITE_CHUNK_BYTES));
         }
-        channel.writeAndFlush(requests);
+        channel.writeAndFlush(requests).addListener(writeListener);
     }
 
     /** Runs {@code then} once the connection and its TLS handshake are complete. Must be called before that. */
@@ -360,7 +378,7 @@ public final class ServerLink {
         received.set(true);
         currentReadBytes += bytes.readableBytes();
         try {
-            while (bytes.isReadable() && !lost) {
+            while (bytes.isReadable() && !lost && error == null) {
                 if (rawReceiver != null) {
                     rawReceiver.accept(bytes);
                     bytes.skipBytes(bytes.readableBytes());
@@ -404,6 +422,16 @@ public final class ServerLink {
         channel.close();
     }
 
+    private void abort(Throwable cause) {
+        if (closeReason == null) {
+            error = Causes.find(cause, Error.class);
+        }
+        abort(
+                error instanceof OutOfMemoryError outOfMemory
+                        ? OutOfMemory.describe(outOfMemory)
+                        : RetryLaterException.causesMessage(cause));
+    }
+
     private void onChannelClosed() {
         if (lost) {
             return;
@@ -423,7 +451,7 @@ public final class ServerLink {
     }
 
     private OperatorNeededException noReplyError() {
-        return new OperatorNeededException(Message.of("sync.server.no-response", node, reason()));
+        return new OperatorNeededException(Message.of("sync.server.no-response", node, reason()), error);
     }
 
     ChannelHandler handler() {
@@ -473,7 +501,7 @@ public final class ServerLink {
 
         @Override
         public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
-            abort(RetryLaterException.causesMessage(cause));
+            abort(cause);
         }
 
         @Override
