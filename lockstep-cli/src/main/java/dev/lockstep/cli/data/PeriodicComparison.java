@@ -3,6 +3,7 @@ package dev.lockstep.cli.data;
 import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.verify.Difference;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyListener;
 import dev.lockstep.sync.verify.VerifyProgress;
@@ -16,8 +17,11 @@ import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Locale;
+import java.util.Optional;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,7 +33,10 @@ import org.slf4j.LoggerFactory;
 final class PeriodicComparison implements MeterBinder, AutoCloseable {
     /* Verify reports a key once it has differed for a fifth of SETTLE_TIMEOUT, that is 4 s. A live copy lags by 1 s at most, and a
      * comparison is cancelled 2 s after the copy has stopped being live. So lag is never reported as a difference. Cancelling also takes
-     * load off a target that cannot keep up. */
+     * load off a target that cannot keep up.
+     *
+     * A key that never rests is unsettled whether or not it is equal, so it counts as neither. But a key that has differed counts as
+     * different until it is shown equal, or writes to it would clear the alarm. */
 
     private static final Logger LOG = LoggerFactory.getLogger(PeriodicComparison.class);
     private static final Duration SETTLE_TIMEOUT = Duration.ofSeconds(20);
@@ -37,6 +44,7 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
     private static final Duration RETRY_DELAY = Duration.ofMinutes(5);
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
     private static final long POLL_MILLIS = 250;
+    private static final int MAX_REMEMBERED_KEYS = 1_000;
 
     private final Verify verify;
     private final Duration interval;
@@ -48,11 +56,12 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
     /** The last comparison that did not fail. The meters show it, so that their age grows while comparisons fail. */
     private volatile @Nullable Comparison lastWithVerdict;
 
+    /** The keys that counted as different in the last comparison. Confined to the thread. */
+    private List<Difference> lastDifferences = List.of();
+
     /** @param verify selects the same keys as the copy */
     PeriodicComparison(Verify verify, Duration interval, Supplier<SyncProgress> progress) {
-        // patience() is the time that a differing key gets to become equal. named(1) lists only one differing key, as
-        // an example.
-        this.verify = verify.patience(SETTLE_TIMEOUT).named(1);
+        this.verify = verify.patience(SETTLE_TIMEOUT).named(MAX_REMEMBERED_KEYS);
         this.interval = interval;
         this.progress = progress;
     }
@@ -94,7 +103,7 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
     /** Returns whether there is a verdict. */
     private boolean compare() throws InterruptedException {
         try {
-            report(verify.listener(new AbortIfNotLive()).run());
+            report(withEarlierDifferences(verify.listener(new AbortIfNotLive()).run(), lastDifferences));
             return true;
         } catch (FellBehindException e) {
             lastResult = failed(Message.of("cli.comparison.fell-behind"));
@@ -115,10 +124,34 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
         return new Comparison(Instant.now(), "failed", 0, 0, reason.toString(), reason);
     }
 
+    /** Moves the unsettled keys that differed before to the differences. */
+    static VerifyResult withEarlierDifferences(VerifyResult result, List<Difference> earlier) {
+        List<Difference> stillDifferent = result.unsettledKeys().stream()
+                .filter(key -> earlier.stream()
+                        .anyMatch(other -> other.database() == key.database()
+                                && other.key().equals(key.key())))
+                .toList();
+        return new VerifyResult(
+                result.keys(),
+                result.differing() + stillDifferent.size(),
+                result.unsettled() - stillDifferent.size(),
+                Stream.concat(result.differences().stream(), stillDifferent.stream())
+                        .toList(),
+                result.unsettledKeys().stream()
+                        .filter(key -> !stillDifferent.contains(key))
+                        .toList(),
+                result.functions(),
+                result.doubts(),
+                result.elapsed());
+    }
+
+    private static Optional<String> firstKey(List<Difference> keys) {
+        return keys.stream().map(key -> KeyNames.shortenUnlessPlain(key.key())).findFirst();
+    }
+
     private void report(VerifyResult result) {
-        String example = result.differences().stream()
-                .map(difference -> KeyNames.shortenUnlessPlain(difference.key()))
-                .findFirst()
+        lastDifferences = result.differences();
+        String example = firstKey(result.differences())
                 .or(() -> result.functions().stream().findFirst())
                 .orElse(null);
         String verdict = result.verdict().name().toLowerCase(Locale.ROOT);
@@ -133,8 +166,16 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
                 Plural.of(result.keys(), "key"),
                 different,
                 result.unsettled());
-        if (example == null) {
+        if (result.verdict() == VerifyResult.Verdict.EQUAL) {
             LOG.info("{}", text);
+        } else if (example == null) {
+            LOG.warn(
+                    "{}: {}",
+                    text,
+                    firstKey(result.unsettledKeys())
+                            .map(key -> "could not verify " + key + ". Run '" + Output.commandName()
+                                    + " verify' for the reasons")
+                            .orElseGet(() -> String.join("; ", result.doubts())));
         } else {
             LOG.warn(
                     "{}. First difference: {}. Run '{} verify' to list the differences",
@@ -151,6 +192,9 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
         if (result != null) {
             Gauge.builder("lockstep.verify.different", result::different)
                     .description("Keys that differed in the last comparison")
+                    .register(registry);
+            Gauge.builder("lockstep.verify.equal", () -> result.verdict().equals("equal") ? 1 : 0)
+                    .description("1 if the last comparison showed every key equal")
                     .register(registry);
             Gauge.builder(
                             "lockstep.verify.age.seconds",

@@ -66,7 +66,7 @@ class SyncServiceIT {
                 await().atMost(BOUND).until(() -> get(server, "readyz").startsWith("200"));
                 assertThat(get(server, "metrics"))
                         .contains("lockstep_sync_lag_seconds ", "lockstep_verify_age_seconds ")
-                        .contains("lockstep_verify_different 0.0");
+                        .contains("lockstep_verify_different 0.0", "lockstep_verify_equal 1.0");
 
                 target.primary().command("SET", "session:7f3a9c1e5b2d", "1");
                 await().atMost(BOUND).untilAsserted(() -> {
@@ -78,7 +78,7 @@ class SyncServiceIT {
                 });
                 String metrics = get(server, "metrics");
                 assertThat(metrics)
-                        .contains("lockstep_verify_different 1.0")
+                        .contains("lockstep_verify_different 1.0", "lockstep_verify_equal 0.0")
                         .doesNotContainPattern("(?m)^# HELP \\w+ *$");
 
                 assertThat(child.end("TERM")).isZero();

@@ -55,6 +55,7 @@ public final class WatchMeters {
             entry("sync.member.up", "1 if exactly one sync process with this --member index is reachable"),
             entry("sync.lag.bytes", "Bytes of the source's replication stream not yet applied to the target"),
             entry("sync.lag.seconds", "Age of the oldest write not yet applied to the target"),
+            entry("verify.equal", "1 if the sync job's last verification showed every key equal"),
             entry("verify.different", "Number of keys that differed in the sync job's last verification"),
             entry("backup.age.seconds", "Age of the backup's latest restore point"),
             entry("backup.upload.age.seconds", "Age of the latest uploaded restore point"),
@@ -130,6 +131,7 @@ public final class WatchMeters {
             CopyState.Comparison last = state.comparison();
             if (last != null && !CopyRules.isFailedComparison(last)) {
                 gauge("verify.different", tags, last.different());
+                gauge("verify.equal", tags, last.verdict().equals("equal") ? 1 : 0);
             }
         }
     }
