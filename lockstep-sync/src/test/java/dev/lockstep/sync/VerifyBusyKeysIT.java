@@ -79,8 +79,8 @@ class VerifyBusyKeysIT {
         } else {
             copy.command("REPLICAOF", primary.host(), String.valueOf(primary.port()));
             await().atMost(BOUND)
-                    .until(() -> String.valueOf(copy.command("INFO", "replication"))
-                            .contains("master_link_status:up"));
+                    .until(() ->
+                            String.valueOf(copy.command("INFO", "replication")).contains("master_link_status:up"));
         }
         COUNTERS.forEach(key -> copy.command("INCRBY", key, String.valueOf(error)));
     }
@@ -94,7 +94,15 @@ class VerifyBusyKeysIT {
 
     private VerifyResult verify(boolean mayTrack, int patienceSeconds) throws InterruptedException {
         source.primary()
-                .command("ACL", "SETUSER", "reader", "on", ">pw", "~*", "+@all", (mayTrack ? "+" : "-") + "client|tracking");
+                .command(
+                        "ACL",
+                        "SETUSER",
+                        "reader",
+                        "on",
+                        ">pw",
+                        "~*",
+                        "+@all",
+                        (mayTrack ? "+" : "-") + "client|tracking");
         Deployment direct = Deployment.parse(
                 "redis://reader:pw@127.0.0.1:" + source.primary().directPort() + "?connectTimeout=5s");
         return Verify.between(direct, Copying.patient(target))

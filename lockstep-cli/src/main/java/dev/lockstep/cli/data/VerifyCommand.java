@@ -120,8 +120,9 @@ public final class VerifyCommand implements Callable<Integer> {
     @Option(
             names = "--patience",
             paramLabel = "TIME",
-            description = "How long to keep rechecking a key that differs before reporting it. Recommended: 5 times the"
-                    + " maximum replication lag. Default: 10s.",
+            description =
+                    "How long to keep rechecking a key that differs or changes. If the target is fed neither by sync"
+                            + " nor by REPLICAOF, set it to 20 times the maximum lag. Default: 10s.",
             order = 7)
     private @Nullable Duration settleTimeout;
 

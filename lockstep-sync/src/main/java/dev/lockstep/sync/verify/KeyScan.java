@@ -3,7 +3,6 @@ package dev.lockstep.sync.verify;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.sync.internal.server.RoundTripTime;
-import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,7 +14,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicLongArray;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
@@ -118,7 +116,12 @@ final class KeyScan {
         List<Future<?>> scans = new ArrayList<>();
         for (String shard : owners.shardsWith(slots)) {
             scans.add(threads.submit(() -> {
-                scan(new ShardScan(side, shard, database, filter.scanPattern()), slots, owners.countedAt(shard), batches, work);
+                scan(
+                        new ShardScan(side, shard, database, filter.scanPattern()),
+                        slots,
+                        owners.countedAt(shard),
+                        batches,
+                        work);
                 return null;
             }));
         }

@@ -28,7 +28,8 @@ final class ReplicationOffsets {
     /** The offset of each shard by its replication id; none if nothing replicates from the source. */
     Map<String, Long> ofSource() throws InterruptedException {
         List<InfoText> shards = source.info("replication");
-        boolean isReplicated = shards.stream().anyMatch(info -> isReplica(info) || info.number("connected_slaves", 0) > 0);
+        boolean isReplicated =
+                shards.stream().anyMatch(info -> isReplica(info) || info.number("connected_slaves", 0) > 0);
         return isReplicated ? offsets(shards) : Map.of();
     }
 

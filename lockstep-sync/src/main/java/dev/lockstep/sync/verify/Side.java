@@ -8,7 +8,6 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.KeySlot;
@@ -17,7 +16,6 @@ import io.lettuce.core.resource.ClientResources;
 import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -252,10 +250,14 @@ final class Side implements AutoCloseable {
     }
 
     /** Opens a connection on which a server reports its changed keys; see {@link ChangeFeed#tracking}. The caller closes it. */
-    ChangeFeed track(NodeAddress address, ChangeFeed.Listener listener) throws RetryLaterException, InterruptedException {
+    ChangeFeed track(NodeAddress address, ChangeFeed.Listener listener)
+            throws RetryLaterException, InterruptedException {
         ServerLinkOpener opener = new ServerLinkOpener(deployment);
         return ChangeFeed.tracking(
-                events -> opener.open(loops, address, ReadConnection.CLIENT_NAME, events), address, replyTimeout(), listener);
+                events -> opener.open(loops, address, ReadConnection.CLIENT_NAME, events),
+                address,
+                replyTimeout(),
+                listener);
     }
 
     CommandPermissions permissions(NodeAddress address) {

@@ -1,15 +1,13 @@
 package dev.lockstep.sync.verify;
 
-import dev.lockstep.topology.internal.ErrorCode;
-import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.server.CommandStats;
-import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.Keyspace;
-import dev.lockstep.topology.internal.NodeLine;
 import io.lettuce.core.RedisException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -139,13 +137,16 @@ final class SideInspector {
             return SlotOwners.ofUnsharded(side.shards());
         }
         Map<String, String> nodesByShard = new TreeMap<>();
-        queryAll(any -> true, Text::new, "CLUSTER", "NODES").forEach((shard, reply) -> nodesByShard.put(shard, reply.text));
+        queryAll(any -> true, Text::new, "CLUSTER", "NODES")
+                .forEach((shard, reply) -> nodesByShard.put(shard, reply.text));
         return SlotOwners.parse(nodesByShard);
     }
 
     /** The shards that own or import any of these slots. The primaries are queried, since the cached topology may lag. */
     List<String> shardsWith(BitSet slots) throws InterruptedException {
-        return slots.cardinality() == KeySlot.COUNT ? side.shards() : slotOwners().shardsWith(slots);
+        return slots.cardinality() == KeySlot.COUNT
+                ? side.shards()
+                : slotOwners().shardsWith(slots);
     }
 
     /** Maps each shard to its function libraries, and each library's name to its engine and code. */

@@ -28,7 +28,8 @@ final class SourceChanges implements ChangeFeed.Listener, AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(SourceChanges.class);
 
-    private static final int BUCKETS = (int) Math.min(1 << 18, Runtime.getRuntime().maxMemory() / 512);
+    private static final int BUCKETS =
+            (int) Math.min(1 << 18, Runtime.getRuntime().maxMemory() / 512);
     private static final long RECONNECT_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     private final Side source;
@@ -105,8 +106,9 @@ final class SourceChanges implements ChangeFeed.Listener, AutoCloseable {
         } catch (OperatorNeededException | RetryLaterException e) {
             LOG.debug("Cannot track the source's changes", e);
             // Operators alert on refused commands, so a refusal is final.
-            nextConnectNanos =
-                    e instanceof RetryLaterException ? source.nanoClock().getAsLong() + RECONNECT_NANOS : Long.MAX_VALUE;
+            nextConnectNanos = e instanceof RetryLaterException
+                    ? source.nanoClock().getAsLong() + RECONNECT_NANOS
+                    : Long.MAX_VALUE;
             closeFeeds();
             return false;
         }

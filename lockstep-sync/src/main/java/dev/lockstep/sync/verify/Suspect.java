@@ -81,7 +81,9 @@ final class Suspect {
 
     /** Whether the last reading found both sides the same. */
     boolean matches() {
-        return kinds.isEmpty() && states().source().isComplete() && states().target().isComplete();
+        return kinds.isEmpty()
+                && states().source().isComplete()
+                && states().target().isComplete();
     }
 
     /** Whether the key has stopped changing, but the target may still lack its last change. */
@@ -160,7 +162,8 @@ final class Suspect {
             boolean hasUnreportedChanges = states().source().type().equals("stream");
             return !hasUnreportedChanges || seenChangeNanos < writes.caughtUpNanos;
         }
-        // Without tracking, equal readings stand in for reports. They miss a value that returns, so a busy key needs many.
+        // Without tracking, equal readings stand in for reports. They miss a value that returns, so a busy key needs
+        // many.
         return !writes.isTracked
                 && unchanged
                 && unchangedSinceNanos < writes.caughtUpNanos

@@ -28,7 +28,8 @@ final class SuspectRechecker implements Callable<Boolean> {
     private static final int MAX_PENDING = 20_000;
 
     /** Bounds the memory of {@code known}. Further verdicts go into a Bloom filter. */
-    private static final long MAX_REMEMBERED_BYTES = Math.min(32 << 20, Runtime.getRuntime().maxMemory() / 16);
+    private static final long MAX_REMEMBERED_BYTES =
+            Math.min(32 << 20, Runtime.getRuntime().maxMemory() / 16);
 
     private static final int KEY_OVERHEAD_BYTES = 128;
 
@@ -58,7 +59,12 @@ final class SuspectRechecker implements Callable<Boolean> {
     private boolean complete;
 
     /** @param timeoutNanos how long each key may keep changing */
-    SuspectRechecker(PairedReader sides, WriteMonitor writes, long timeoutNanos, LongSupplier nanoClock, VerdictListener listener) {
+    SuspectRechecker(
+            PairedReader sides,
+            WriteMonitor writes,
+            long timeoutNanos,
+            LongSupplier nanoClock,
+            VerdictListener listener) {
         this.sides = sides;
         this.writes = writes;
         this.timeoutNanos = timeoutNanos;

@@ -38,7 +38,8 @@ final class TargetLag {
         boolean isReachedBy(Offsets target) {
             return !Collections.disjoint(offsets.keySet(), target.byId.keySet())
                     && offsets.entrySet().stream()
-                            .allMatch(shard -> target.byId.getOrDefault(shard.getKey(), Long.MAX_VALUE) >= shard.getValue());
+                            .allMatch(shard ->
+                                    target.byId.getOrDefault(shard.getKey(), Long.MAX_VALUE) >= shard.getValue());
         }
     }
 

@@ -78,7 +78,8 @@ final class Verdicts {
         return switch (kind) {
             case MISSING -> "missing in the target at the last check";
             case EXTRA -> "only in the target at the last check";
-            default -> "last difference: " + kind.name().toLowerCase(Locale.ROOT).replace('_', ' ');
+            default ->
+                "last difference: " + kind.name().toLowerCase(Locale.ROOT).replace('_', ' ');
         };
     }
 }

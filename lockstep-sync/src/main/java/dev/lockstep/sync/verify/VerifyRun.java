@@ -1,18 +1,15 @@
 package dev.lockstep.sync.verify;
 
-import dev.lockstep.topology.SlotRange;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyFilter;
-import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.sync.internal.server.RoundTripTime;
-import dev.lockstep.sync.verify.Difference.Finding;
-import dev.lockstep.sync.verify.Difference.Kind;
 import dev.lockstep.sync.verify.PairedReader.Both;
 import dev.lockstep.sync.verify.VerifyProgress.Phase;
 import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.TopologyException;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -22,7 +19,6 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -71,7 +67,8 @@ final class VerifyRun implements AutoCloseable {
     private long comparedKeys;
 
     /** This object closes the network threads and both sides. */
-    private VerifyRun(NetworkThreads network, Side source, Side target, VerifySettings settings, boolean monitorsWrites) {
+    private VerifyRun(
+            NetworkThreads network, Side source, Side target, VerifySettings settings, boolean monitorsWrites) {
         this.network = network;
         this.source = source;
         this.target = target;
@@ -167,7 +164,8 @@ final class VerifyRun implements AutoCloseable {
             }
         }
         if (swaps != null && !swaps.equals(swapCounts())) {
-            coverageWarnings.add("a client ran SWAPDB during the comparison, so keys may have been missed. Compare again");
+            coverageWarnings.add(
+                    "a client ran SWAPDB during the comparison, so keys may have been missed. Compare again");
         }
         if (comparedKeys == 0 && !settings.allowsEmptySelection() && selectsNothing(pairs, sourceKeys.keySet())) {
             coverageWarnings.add(
@@ -408,7 +406,8 @@ final class VerifyRun implements AutoCloseable {
         KeyScan ofTarget = new KeyScan(
                 target, pair.target(), filter, settings.slotsAtTarget(), settings.settleTimeout(), rate, threads);
         Checks existence = new Checks(settings::sourceNames, extraKeys::findCandidates, extraKeys::findSuspects);
-        Future<BitSet> searching = inBackground(() -> scan(ofTarget, existence, names -> addSuspects(pair, names, ofTarget.hasRepeated(), rechecker, deferred)));
+        Future<BitSet> searching = inBackground(() -> scan(
+                ofTarget, existence, names -> addSuspects(pair, names, ofTarget.hasRepeated(), rechecker, deferred)));
         warnOfMissedSlots(
                 target, await(recheckTask, searching, progress(Phase.EXTRA, pair, totals.target(), rechecker)));
         writes.awaitReports();
@@ -463,7 +462,11 @@ final class VerifyRun implements AutoCloseable {
     }
 
     private static void addSuspects(
-            DatabasePair pair, List<byte[]> names, boolean mayBeRepeated, SuspectRechecker rechecker, @Nullable DeferredKeys deferred)
+            DatabasePair pair,
+            List<byte[]> names,
+            boolean mayBeRepeated,
+            SuspectRechecker rechecker,
+            @Nullable DeferredKeys deferred)
             throws InterruptedException {
         if (deferred != null) {
             deferred.add(pair.source(), names);

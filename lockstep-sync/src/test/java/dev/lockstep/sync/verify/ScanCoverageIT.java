@@ -47,7 +47,8 @@ class ScanCoverageIT {
                 Side side = Side.open("source", deployment(servers), network.resources(), System::nanoTime)) {
             KeyScan scan = new KeyScan(
                     side, 0, KeyFilter.ALL, SlotSets.all(), BOUND, new RateLimiter(0, System::nanoTime), threads);
-            assertThat(scan.run(RoundTripTime.ZERO, batch -> {
+            assertThat(scan
+                            .run(RoundTripTime.ZERO, batch -> {
                                 synchronized (seen) {
                                     beforeBatch.accept(seen.size());
                                     batch.forEach(key -> seen.add(KeyText.of(key)));

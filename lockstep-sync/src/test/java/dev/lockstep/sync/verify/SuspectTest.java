@@ -6,8 +6,8 @@ import static dev.lockstep.sync.verify.Suspect.Verdict.EQUAL;
 import static dev.lockstep.sync.verify.Suspect.Verdict.UNSETTLED;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.verify.PairedReader.Both;
 import dev.lockstep.sync.internal.key.HashKey;
+import dev.lockstep.sync.verify.PairedReader.Both;
 import java.nio.ByteBuffer;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
@@ -60,7 +60,9 @@ class SuspectTest {
     @Test
     void aMatchCountsOnceTheTargetHasTheLastChange() {
         assertThat(at(1, 2, 2, tracked(0.5, 0.9))).isEqualTo(AGAIN);
-        assertThat(at(2, 2, 2, tracked(1.5, 1.9))).as("changed and changed back").isEqualTo(AGAIN);
+        assertThat(at(2, 2, 2, tracked(1.5, 1.9)))
+                .as("changed and changed back")
+                .isEqualTo(AGAIN);
         assertThat(at(2.5, 2, 2, tracked(2, 1.9))).isEqualTo(EQUAL);
     }
 
@@ -155,8 +157,7 @@ class SuspectTest {
 
     @Test
     void whatIsNotUnderstoodAndDiffersIsUnsettled() {
-        assertThat(evaluate(state("vectorset", 1), state("vectorset", 2), 0, 0))
-                .isEqualTo(AGAIN);
+        assertThat(evaluate(state("vectorset", 1), state("vectorset", 2), 0, 0)).isEqualTo(AGAIN);
         assertThat(evaluate(state("vectorset", 1), state("vectorset", 2), 3 * SECOND, 3 * SECOND))
                 .isEqualTo(UNSETTLED);
     }

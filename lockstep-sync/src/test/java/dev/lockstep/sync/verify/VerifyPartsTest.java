@@ -3,7 +3,6 @@ package dev.lockstep.sync.verify;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.server.RateLimiter;
-import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
