@@ -5,6 +5,6 @@ import java.util.List;
 /** One step through which the keys of a scan go. */
 interface BatchCheck {
 
-    /** Returns the keys that need the next step. */
+    /** Returns the keys that need the next step, in their order. */
     List<byte[]> failing(List<byte[]> names) throws InterruptedException;
 }

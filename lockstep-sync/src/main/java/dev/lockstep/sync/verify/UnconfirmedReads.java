@@ -1,11 +1,12 @@
 package dev.lockstep.sync.verify;
 
+import java.util.Arrays;
 import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The keys that a scan has read on both sides, until it is known that they did not change meanwhile. The others may have matched by chance,
- * and become suspects. Many batches share one wait for the source's reports. Thread-safe.
+ * The keys that have matched in a scan, until it is known that they did not change meanwhile. The others may have matched by chance, and
+ * become suspects. Many batches share one wait for the source's reports. Thread-safe.
  */
 final class UnconfirmedReads {
 
@@ -28,7 +29,7 @@ final class UnconfirmedReads {
         this.addSuspects = addSuspects;
     }
 
-    /** Returns a check that runs the given one, and keeps its keys until they are confirmed. */
+    /** Returns a check that runs the given one, and keeps the keys that pass until they are confirmed. */
     BatchCheck recording(BatchCheck check) {
         return keys -> {
             long caughtUpBefore = caughtUpNanos;
@@ -37,16 +38,34 @@ final class UnconfirmedReads {
                 caughtUpNanos = caughtUpBefore;
             }
             List<byte[]> failing = check.failing(keys);
-            if (failing.size() < keys.size() && add(new Batch(keys, caughtUpBefore))) {
+            if (add(new Batch(without(keys, failing), caughtUpBefore))) {
                 confirm();
             }
             return failing;
         };
     }
 
+    private static List<byte[]> without(List<byte[]> keys, List<byte[]> some) {
+        if (some.isEmpty()) {
+            return keys;
+        }
+        List<byte[]> rest = new ArrayList<>(keys.size() - some.size());
+        int skipped = 0;
+        for (byte[] key : keys) {
+            if (skipped < some.size() && Arrays.equals(key, some.get(skipped))) {
+                skipped++;
+            } else {
+                rest.add(key);
+            }
+        }
+        return rest;
+    }
+
     /** Returns whether the memory is full. */
     private synchronized boolean add(Batch batch) {
-        batches.add(batch);
+        if (!batch.keys.isEmpty()) {
+            batches.add(batch);
+        }
         for (byte[] key : batch.keys) {
             bytes += key.length + KEY_OVERHEAD_BYTES;
         }

@@ -144,15 +144,12 @@ final class VerifyRun implements AutoCloseable {
         SideInspector atSource = new SideInspector(source);
         SideInspector atTarget = new SideInspector(target);
         requireTwoDeployments(uriDatabases, atSource, atTarget);
-        if (!BackgroundTasks.join(inBackground(writes::start), this::reportWaiting)) {
-            coverageWarnings.add("the target lags behind the source by more than the patience, so keys may have matched"
-                    + " by chance. Compare again when it has caught up, or increase --patience");
-        }
-        long beganNanos = nowNanos();
         List<Map<String, Long>> swaps = deferred == null ? swapCounts() : null;
         Map<Integer, Long> sourceKeys = atSource.keysByDatabase();
         Map<Integer, Long> targetKeys = atTarget.keysByDatabase();
         List<DatabasePair> pairs = pairs(uriDatabases, sourceKeys, targetKeys);
+        awaitTarget(pairs, sourceKeys);
+        long beganNanos = nowNanos();
         for (DatabasePair pair : pairs) {
             Both<Long> totals = new Both<>(
                     settings.estimateInSlots(sourceKeys.getOrDefault(pair.source(), 0L)),
@@ -173,8 +170,16 @@ final class VerifyRun implements AutoCloseable {
         }
     }
 
-    private void reportWaiting() {
-        settings.listener().onProgress(new VerifyProgress(Phase.COMPARE, 0, 0, 0, 0, 0, 0, elapsed()));
+    /** The changes from before the run are unknown, so no match counts until the target has them. */
+    private void awaitTarget(List<DatabasePair> pairs, Map<Integer, Long> sourceKeys) throws InterruptedException {
+        int database = pairs.isEmpty() ? 0 : pairs.get(0).source();
+        long total = settings.estimateInSlots(sourceKeys.getOrDefault(database, 0L));
+        BackgroundTasks.Tick report = () -> settings.listener()
+                .onProgress(new VerifyProgress(Phase.COMPARE, database, 0, total, 0, 0, 0, elapsed()));
+        if (!BackgroundTasks.join(inBackground(writes::start), report)) {
+            coverageWarnings.add("the target lags behind the source by more than the patience, so keys may have matched"
+                    + " by chance. Compare again when it has caught up, or increase --patience");
+        }
     }
 
     /** SWAPDB replaces the keys under a scan's cursor, and tracking does not report it. */
