@@ -9,7 +9,8 @@ import org.jspecify.annotations.Nullable;
 final class Suspect {
     /* The two sides are not read at the same moment, and a copy lags. So while a client writes, different reads prove nothing, and neither
      * do equal ones. A key is equal if it matches once the target has its last change. It differs if both sides stay unchanged and
-     * different for a fifth of the timeout, and until the target has caught up. A key that keeps changing until the timeout is unsettled. */
+     * different for a fifth of the timeout, and until the target has caught up. A key that keeps changing until the timeout is
+     * unsettled. */
 
     /**
      * What the {@link WriteMonitor} knows about a read.
@@ -91,7 +92,7 @@ final class Suspect {
         return isWaitingForTarget;
     }
 
-    /** Postpones the read that is due if it could not lead to a verdict yet, and returns whether it did. That spares busy keys most reads. */
+    /** Postpones the read that is due if it could not lead to a verdict yet, and returns whether it did. */
     boolean postpone(Writes writes, long nowNanos) {
         boolean isEarly = writes.isTracked
                 ? writes.lastChangeNanos >= writes.caughtUpNanos

@@ -10,7 +10,8 @@ import java.util.concurrent.TimeUnit;
 final class TargetLag {
     /* The source's offsets are sampled. Once the target's offsets reach a sample, it has every write before the sample's time. A replica
      * reports its offset exactly. Sync stores its offsets once a second, so the lag that they last showed is assumed to last until the
-     * next ones are due. A target without offsets, or whose offsets stand still because nothing feeds it, is assumed to have a fixed lag. */
+     * next ones are due. A target without offsets, or whose offsets stand still because nothing feeds it, is assumed to have a fixed
+     * lag. */
 
     /** The assumed lag is this fraction of the time for which a key may keep changing. */
     private static final int ASSUMED_LAG_DIVISOR = 20;

@@ -25,8 +25,8 @@ import java.util.function.Consumer;
  * }</pre>
  *
  * <p>Both sides may be written to meanwhile, so a key that differs or changes is read again. It is equal only if it stayed unchanged in the
- * source until the target had caught up and was read. It is different once the target has caught up and neither side has changed for a fifth
- * of the {@link #patience}. A key that keeps changing for the whole patience is unsettled.
+ * source until the target had caught up and was read. It is different once the target has caught up and neither side has changed for a
+ * fifth of the {@link #patience}. A key that keeps changing for the whole patience is unsettled.
  *
  * <p>It ignores the keys that begin with {@code lockstep:ck:}, in which a copy stores its progress, and a server's internals: encodings,
  * access times, idle times of consumers. Not thread-safe; may run several times.
