@@ -1,7 +1,7 @@
 package dev.lockstep.sync.verify;
 
-import java.util.Arrays;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 
 /**

@@ -29,6 +29,7 @@ import org.junit.jupiter.api.Test;
 class ScanCoverageIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);
+    private static final int KEYS_PER_SCRIPT = 5_000;
 
     private final Set<String> seen = new HashSet<>();
 
@@ -61,7 +62,23 @@ class ScanCoverageIT {
     }
 
     private static void fill(LocalServer server, String prefix, int count) {
-        server.command("EVAL", "for i = 1, " + count + " do redis.call('SET', KEYS[1] .. i, i) end", "1", prefix);
+        for (int first = 1; first <= count; first += KEYS_PER_SCRIPT) {
+            String range = first + ", " + Math.min(count, first + KEYS_PER_SCRIPT - 1);
+            server.command("EVAL", "for i = " + range + " do redis.call('SET', KEYS[1] .. i, i) end", "1", prefix);
+        }
+    }
+
+    private static void deleteAllButFirstPages(LocalServer server, int keptPages) {
+        String script = """
+                local page = redis.call('SCAN', ARGV[1], 'COUNT', 1024)
+                if ARGV[2] == 'true' and #page[2] > 0 then redis.call('DEL', unpack(page[2])) end
+                return page[1]
+                """;
+        String cursor = "0";
+        int pages = 0;
+        do {
+            cursor = String.valueOf(server.command("EVAL", script, "0", cursor, String.valueOf(++pages > keptPages)));
+        } while (!cursor.equals("0"));
     }
 
     @Test
@@ -72,14 +89,7 @@ class ScanCoverageIT {
 
             long count = scan(servers, seenCount -> {
                 if (seenCount == 0) {
-                    server.command("EVAL", """
-                            local cursor, pages = '0', 0
-                            repeat
-                              local page = redis.call('SCAN', cursor, 'COUNT', 1024)
-                              cursor, pages = page[1], pages + 1
-                              if pages > 8 and #page[2] > 0 then redis.call('DEL', unpack(page[2])) end
-                            until cursor == '0'
-                            """, "0");
+                    deleteAllButFirstPages(server, 8);
                     await().atMost(BOUND).until(() -> tableBytes(server) < 1_000_000);
                 }
             });
