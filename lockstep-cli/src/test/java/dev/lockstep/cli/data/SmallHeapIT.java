@@ -84,6 +84,25 @@ class SmallHeapIT {
     }
 
     @Test
+    void aKeyNameBeyondTheHeapCanBeLeftOutOfACopy() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            setLongKey(source, "1");
+            source.primary().command("SET", "other", "1");
+            try (Child sync = start(
+                    "sync",
+                    "--from=" + source.uri() + "?connectTimeout=5000ms",
+                    "--to=" + target.uri() + "?connectTimeout=5000ms",
+                    "--exclude=kkk*",
+                    "--until-caught-up",
+                    "--spool=" + temp.resolve("spool"))) {
+                assertThat(sync.end()).as(sync.err()).isZero();
+            }
+            assertThat(target.primary().command("GET", "other")).isEqualTo("1");
+        }
+    }
+
+    @Test
     void aLongKeyNameIsComparedAndAbbreviated() throws Exception {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {

@@ -6,6 +6,7 @@ import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.failure.ErrorReplyException;
+import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.server.ScanPage;
@@ -46,11 +47,13 @@ public final class SelectionCheck {
                     }
                 }
             } catch (ErrorReplyException e) {
-                // Without a match a wipe would only destroy, so it needs the proof.
-                return List.of(new Finding(
-                        options.existing == Existing.WIPE ? Weight.FAILS : Weight.WARNING,
-                        "Cannot check that the patterns match a key of the source: " + e.error(),
-                        "Grant the source's user +scan, or add --no-fail-on-empty"));
+                return unchecked(options, e.error(), "Grant the source's user +scan");
+            } catch (OperatorNeededException e) {
+                if (!(e.getCause() instanceof OutOfMemoryError)) {
+                    throw e;
+                }
+                // The patterns may be there to leave out that very key.
+                return unchecked(options, "some names do not fit into the Java heap", "Increase the heap with -Xmx");
             }
         }
         return hasKeys
@@ -60,6 +63,14 @@ public final class SelectionCheck {
                         "Check --include, --exclude and --databases. If such keys will only be written later, start"
                                 + " sync with --no-fail-on-empty"))
                 : List.of();
+    }
+
+    private static List<Finding> unchecked(CopyOptions options, String reason, String remedy) {
+        // Without a match a wipe would only destroy, so it needs the proof.
+        return List.of(new Finding(
+                options.existing == Existing.WIPE ? Weight.FAILS : Weight.WARNING,
+                "Cannot check that the patterns match a key of the source: " + reason,
+                remedy + ", or add --no-fail-on-empty"));
     }
 
     private static boolean hasMatch(ServerConnection node, int database, KeyFilter filter)
