@@ -47,7 +47,8 @@ public final class CopyReport {
         addTiles(page, result);
         page.setPicture(CopyPicture.render(result), faultRows(result));
         addLegend(page);
-        page.setResults(findingRows(result), result.settings().promotes() ? PROMOTION_EXPLANATION : VERDICT_EXPLANATION);
+        page.setResults(
+                findingRows(result), result.settings().promotes() ? PROMOTION_EXPLANATION : VERDICT_EXPLANATION);
         addEvidence(page, result);
         page.setRepeatCommand(result.settings().command(), REPRODUCIBILITY_NOTE);
         addSettings(page, result);

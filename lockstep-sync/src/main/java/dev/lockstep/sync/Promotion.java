@@ -52,19 +52,22 @@ public final class Promotion {
 
     private Promotion with(MetadataKeys keys, boolean dryRun) {
         return new Promotion(
-                target, new Options(keys, dryRun, options.acceptsIncomplete(), options.ignoresLiveSource(), options.spools()));
+                target,
+                new Options(keys, dryRun, options.acceptsIncomplete(), options.ignoresLiveSource(), options.spools()));
     }
 
     /** Promotes a target that has no complete copy, or whose running copy cannot apply its spool. Off if not set. */
     public Promotion acceptIncomplete(boolean accept) {
         return new Promotion(
-                target, new Options(options.keys(), options.isDryRun(), accept, options.ignoresLiveSource(), options.spools()));
+                target,
+                new Options(options.keys(), options.isDryRun(), accept, options.ignoresLiveSource(), options.spools()));
     }
 
     /** Promotes the target even if a running copy still reaches the source, or does not say whether it does. Off if not set. */
     public Promotion ignoreLiveSource(boolean ignore) {
         return new Promotion(
-                target, new Options(options.keys(), options.isDryRun(), options.acceptsIncomplete(), ignore, options.spools()));
+                target,
+                new Options(options.keys(), options.isDryRun(), options.acceptsIncomplete(), ignore, options.spools()));
     }
 
     /**
@@ -72,11 +75,16 @@ public final class Promotion {
      * are applied first. Each member of a copy may have its own.
      */
     public Promotion spool(Path directory) {
-        List<Path> spools = Stream.concat(options.spools().stream(), Stream.of(directory)).toList();
+        List<Path> spools =
+                Stream.concat(options.spools().stream(), Stream.of(directory)).toList();
         return new Promotion(
                 target,
                 new Options(
-                        options.keys(), options.isDryRun(), options.acceptsIncomplete(), options.ignoresLiveSource(), spools));
+                        options.keys(),
+                        options.isDryRun(),
+                        options.acceptsIncomplete(),
+                        options.ignoresLiveSource(),
+                        spools));
     }
 
     /**
@@ -90,7 +98,14 @@ public final class Promotion {
     public PromotionResult run(Consumer<String> progress) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
                 ServerAccess access = ServerAccess.open(target, threads, "lockstep-target")) {
-            return new PromotionRun(access, options, () -> new SpoolDrain(options.spools(), System::nanoTime, System::currentTimeMillis), progress, System::nanoTime, System::currentTimeMillis).run();
+            return new PromotionRun(
+                            access,
+                            options,
+                            () -> new SpoolDrain(options.spools(), System::nanoTime, System::currentTimeMillis),
+                            progress,
+                            System::nanoTime,
+                            System::currentTimeMillis)
+                    .run();
         } catch (OperatorNeededException e) {
             throw e.toApiException();
         }

@@ -72,7 +72,9 @@ class DeadSpoolIT {
                 for (Path file : files.filter(path -> path.endsWith("polls")).toList()) {
                     byte[] bytes = Files.readAllBytes(file);
                     PrimaryTimeline timeline = PrimaryPolls.decode(
-                                    Arrays.copyOfRange(bytes, 8, bytes.length), System::nanoTime, System.currentTimeMillis())
+                                    Arrays.copyOfRange(bytes, 8, bytes.length),
+                                    System::nanoTime,
+                                    System.currentTimeMillis())
                             .polls()
                             .timeline();
                     if (timeline.positionAfter(nowNanos + TimeUnit.SECONDS.toNanos(1)) == null) {
@@ -100,12 +102,16 @@ class DeadSpoolIT {
             source.primary().kill();
             assertThat(data(target)).isNotEqualTo(written);
 
-            assertThat(run(promotionOf(target).dryRun(true)).warnings()).singleElement().asString().contains("--spool");
+            assertThat(run(promotionOf(target).dryRun(true)).warnings())
+                    .singleElement()
+                    .asString()
+                    .contains("--spool");
             assertThat(run(promotionOf(target).spool(temp.resolve("typo"))).refusals())
                     .singleElement()
                     .asString()
                     .contains("Cannot read the spool directory", "typo");
-            assertThat(run(promotionOf(target).spool(Files.createDirectory(temp.resolve("empty")))).refusals())
+            assertThat(run(promotionOf(target).spool(Files.createDirectory(temp.resolve("empty"))))
+                            .refusals())
                     .singleElement()
                     .asString()
                     .contains("no buffered writes", "empty");
@@ -156,7 +162,9 @@ class DeadSpoolIT {
             assertThat(result.refusals()).isEmpty();
             assertThat(result.warnings()).isEmpty();
             assertThat(data(target)).isEqualTo(written);
-            assertThat(result.shards()).hasSize(3).allSatisfy(shard -> assertThat(shard.syncedUntil()).isAfter(afterWrites));
+            assertThat(result.shards())
+                    .hasSize(3)
+                    .allSatisfy(shard -> assertThat(shard.syncedUntil()).isAfter(afterWrites));
         }
     }
 }

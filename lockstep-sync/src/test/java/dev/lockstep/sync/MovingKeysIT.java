@@ -241,10 +241,18 @@ class MovingKeysIT {
                 openSlotZero(from, to);
                 migrate(from, to, 0, 50);
                 pushWhileImporting(to, key(0, "old:0"), "b");
-                await().atMost(BOUND).until(() -> target.primary(0).command("LLEN", key(0, "old:0")).equals(2L));
+                await().atMost(BOUND)
+                        .until(() -> target.primary(0)
+                                .command("LLEN", key(0, "old:0"))
+                                .equals(2L));
                 long offset = offsetOf(to);
                 await().atMost(BOUND)
-                        .until(() -> ShardRecord.parse(3, String.valueOf(target.primary(0).command("HGET", records, "3")), MetadataKeys.UNNAMED).offset() >= offset);
+                        .until(() -> ShardRecord.parse(
+                                                3,
+                                                String.valueOf(target.primary(0).command("HGET", records, "3")),
+                                                MetadataKeys.UNNAMED)
+                                        .offset()
+                                >= offset);
             }
             // As if the process had died before the old shard's copy had stored its offset.
             target.primary(0).command("HSET", records, "1", String.valueOf(beforeMove));
@@ -267,7 +275,12 @@ class MovingKeysIT {
             LocalServer from = source.primary(0);
             fill(source, 1, 10);
             try (Sync sync = Copies.inStep(Copies.slow(source, target, temp), BOUND)) {
-                from.command("CLUSTER", "SETSLOT", "0", "MIGRATING", String.valueOf(source.primary(OTHER_SLOT).command("CLUSTER", "MYID")));
+                from.command(
+                        "CLUSTER",
+                        "SETSLOT",
+                        "0",
+                        "MIGRATING",
+                        String.valueOf(source.primary(OTHER_SLOT).command("CLUSTER", "MYID")));
                 from.command("DEL", key(0, "old:0"));
                 from.command("SET", key(1, "later"), "1");
 
@@ -286,7 +299,8 @@ class MovingKeysIT {
     void everyRestorePointOfAReshardingHasAllKeys(boolean toNewShard) throws InterruptedException {
         Path folder = temp.resolve("backup");
         List<Instant> times = new ArrayList<>();
-        try (LocalDeployment source = LocalRedis.cluster().replicas(0).links(true).start()) {
+        try (LocalDeployment source =
+                LocalRedis.cluster().replicas(0).links(true).start()) {
             fill(source, 2_000, 10_000);
             try (RunningBackup backup = new RunningBackup(RunningBackup.of(source, folder), folder)) {
                 backup.awaitMoment();
@@ -296,8 +310,14 @@ class MovingKeysIT {
                 source.clientLink(from).slow(Duration.ofMillis(10));
                 for (int slot = 0; times.size() < 8; slot++) {
                     SlotMove move = source.moveSlots(from, to, slot, slot).keysPerStep(1);
-                    await().atMost(BOUND).pollDelay(Duration.ZERO).ignoreExceptions().until(move::run);
-                    BackupState.of(folder).latest().filter(time -> !times.contains(time)).ifPresent(times::add);
+                    await().atMost(BOUND)
+                            .pollDelay(Duration.ZERO)
+                            .ignoreExceptions()
+                            .until(move::run);
+                    BackupState.of(folder)
+                            .latest()
+                            .filter(time -> !times.contains(time))
+                            .ifPresent(times::add);
                 }
             }
         }

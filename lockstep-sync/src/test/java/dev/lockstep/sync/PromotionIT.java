@@ -14,10 +14,6 @@ import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
@@ -25,7 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.FutureTask;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -368,7 +363,10 @@ class PromotionIT {
     @Tag("long")
     @Test
     void aSpoolThatNeedsTheSourceIsRefusedUnlessItIsAccepted() throws InterruptedException {
-        try (LocalDeployment source = LocalRedis.cluster().replicas(0).config("rename-command", "APPEND renamed").start();
+        try (LocalDeployment source = LocalRedis.cluster()
+                        .replicas(0)
+                        .config("rename-command", "APPEND renamed")
+                        .start();
                 LocalDeployment target = LocalRedis.standalone().start();
                 Sync sync = takingOrders(
                         Copies.inStep(Copies.slow(source, target, spool).keysPerSecond(3_000), BOUND),

@@ -131,8 +131,9 @@ public final class CutOverCommand implements Callable<Integer> {
     @Option(
             names = "--spool",
             paramLabel = "DIR",
-            description = "With --source-lost, the --spool of a sync that is no longer running. The writes buffered there are"
-                    + " applied first. Repeat it for members with directories of their own.",
+            description =
+                    "With --source-lost, the --spool of a sync that is no longer running. The writes buffered there are"
+                            + " applied first. Repeat it for members with directories of their own.",
             order = 14)
     private List<Path> spools = new ArrayList<>();
 
@@ -211,8 +212,10 @@ public final class CutOverCommand implements Callable<Integer> {
     }
 
     private Promotion buildPromotion() {
-        Promotion promotion =
-                Promotion.of(to).dryRun(dryRun).acceptIncomplete(acceptIncomplete).ignoreLiveSource(ignoreLiveSource);
+        Promotion promotion = Promotion.of(to)
+                .dryRun(dryRun)
+                .acceptIncomplete(acceptIncomplete)
+                .ignoreLiveSource(ignoreLiveSource);
         for (Path directory : spools) {
             promotion = promotion.spool(directory);
         }

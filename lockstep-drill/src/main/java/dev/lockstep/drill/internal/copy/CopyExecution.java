@@ -10,7 +10,6 @@ import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.drill.internal.report.Formats;
-import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.SyncProgress;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -356,10 +355,17 @@ public final class CopyExecution implements AutoCloseable {
         if (settings.promotes()) {
             listener.onPhase("resharding, until the source is lost and the target promoted");
             List<String> servers = describeServers();
-            CopyResult.Struck loss = new CopyPromotion(source, target, copiers, waiter, verifier, System::currentTimeMillis)
+            CopyResult.Struck loss = new CopyPromotion(
+                            source, target, copiers, waiter, verifier, System::currentTimeMillis)
                     .run(settings.seed(), plan.has(Trait.ATOMIC_MIGRATION), this::onCopierKilled);
             injectedFaults.add(loss);
-            return toResult(verifier, servers, loss.healedNanos(), KeyspaceReader.readAll(target).size(), catchUpMillis, null);
+            return toResult(
+                    verifier,
+                    servers,
+                    loss.healedNanos(),
+                    KeyspaceReader.readAll(target).size(),
+                    catchUpMillis,
+                    null);
         }
         listener.onPhase("cutting over");
         CopyCutOver cutOver = new CopyCutOver(source, target, copiers, waiter, verifier);

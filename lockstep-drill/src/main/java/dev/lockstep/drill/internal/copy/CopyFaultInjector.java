@@ -185,7 +185,8 @@ final class CopyFaultInjector {
             case REPLACE_MEMBER -> memberFaults.replace(planned);
             case FREEZE_MEMBER -> memberFaults.freeze(planned);
             case SUPERSEDE_MEMBER -> memberFaults.supersede(planned);
-            case RESHARD_AND_PROMOTE -> throw new IllegalArgumentException("This fault ends a drill, and is not planned");
+            case RESHARD_AND_PROMOTE ->
+                throw new IllegalArgumentException("This fault ends a drill, and is not planned");
         };
     }
 
@@ -353,7 +354,8 @@ final class CopyFaultInjector {
         List<LocalServer> primaries = side.deployment().primaries();
         LocalServer from = primaries.get(selector % primaries.size());
         LocalServer to = primaries.get((selector + 1 + selector % (primaries.size() - 1)) % primaries.size());
-        return new Move(from, to, side.restrictions() == null ? slotRange(from, selector, SLOTS_PER_MOVE) : busySlots(from));
+        return new Move(
+                from, to, side.restrictions() == null ? slotRange(from, selector, SLOTS_PER_MOVE) : busySlots(from));
     }
 
     private String moveSlots(CopySide side, int selector) throws InterruptedException {

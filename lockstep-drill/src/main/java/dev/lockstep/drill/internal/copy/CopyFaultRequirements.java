@@ -16,7 +16,8 @@ public final class CopyFaultRequirements {
         return switch (fault) {
             case LOSE_SOURCE, PAUSE_SOURCE_REPLICAS -> from != Kind.STANDALONE;
             case MOVE_TARGET_SLOTS, ATOMIC_TARGET_MOVE, CANCELLED_TARGET_MOVE -> to == Kind.CLUSTER;
-            case MOVE_SOURCE_SLOTS, ATOMIC_SOURCE_MOVE, CANCELLED_SOURCE_MOVE, RESHARD_AND_PROMOTE -> from == Kind.CLUSTER;
+            case MOVE_SOURCE_SLOTS, ATOMIC_SOURCE_MOVE, CANCELLED_SOURCE_MOVE, RESHARD_AND_PROMOTE ->
+                from == Kind.CLUSTER;
             default -> true;
         };
     }

@@ -93,7 +93,8 @@ record CopyPlan(
                 : new SourceWithoutPsync(settings.changes(), settings.seed() % 2 == 0, environmentRandom.nextBoolean());
         if (settings.promotes() && settings.faults().size() == 1) {
             Kind target = settings.target() != null ? settings.target() : randomKind(random);
-            return new CopyPlan(Kind.CLUSTER, restrictions == null ? target : Kind.STANDALONE, distances, List.of(), restrictions);
+            return new CopyPlan(
+                    Kind.CLUSTER, restrictions == null ? target : Kind.STANDALONE, distances, List.of(), restrictions);
         }
         if (settings.members() > 1) {
             return withMembers(settings, random);
@@ -260,7 +261,9 @@ record CopyPlan(
                         || (settings.faults().contains(CopyFault.KILL_TARGET)
                                 && settings.target() == null
                                 && target == Kind.STANDALONE));
-        return !cannotFailOver && (source == Kind.CLUSTER || !settings.promotes()) && !applicableFaults(settings, source, target).isEmpty();
+        return !cannotFailOver
+                && (source == Kind.CLUSTER || !settings.promotes())
+                && !applicableFaults(settings, source, target).isEmpty();
     }
 
     private static List<CopyFault> applicableFaults(CopyDrillSettings settings, Kind source, Kind target) {

@@ -70,7 +70,12 @@ final class CopyPromotion {
     private volatile boolean hasFailed;
 
     CopyPromotion(
-            CopySource source, CopySide target, Copiers copiers, Waiter waiter, CopyVerifier verifier, LongSupplier wallClockMillis) {
+            CopySource source,
+            CopySide target,
+            Copiers copiers,
+            Waiter waiter,
+            CopyVerifier verifier,
+            LongSupplier wallClockMillis) {
         this.source = source;
         this.target = target;
         this.copiers = copiers;
@@ -85,7 +90,8 @@ final class CopyPromotion {
      * @param isAtomic whether the slots move by atomic migrations
      * @param onCopierKilled receives the last state of each copier that is killed
      */
-    CopyResult.Struck run(long seed, boolean isAtomic, Consumer<CopierState> onCopierKilled) throws InterruptedException {
+    CopyResult.Struck run(long seed, boolean isAtomic, Consumer<CopierState> onCopierKilled)
+            throws InterruptedException {
         SplittableRandom random = new SplittableRandom(seed).split();
         LocalDeployment deployment = source.side().deployment();
         List<LocalServer> primaries = new ArrayList<>(deployment.primaries());
@@ -100,7 +106,8 @@ final class CopyPromotion {
 
         long startNanos = waiter.nanoClock().getAsLong();
         SyncProgress.Phase phase = copiers.state().phase();
-        // A copier reads the replicas, unless it copies key by key. A paused target leaves writes of both shards in the spools.
+        // A copier reads the replicas, unless it copies key by key. A paused target leaves writes of both shards in the
+        // spools.
         List<List<LocalServer>> lagging = new ArrayList<>();
         if (source.side().restrictions() == null) {
             lagging.addAll(List.of(deployment.replicas(from), deployment.replicas(to)));
@@ -113,7 +120,9 @@ final class CopyPromotion {
         int slotPauseMillis = isNewShard ? MAX_SLOT_PAUSE_MILLIS_WITH_NEW_SHARD : MAX_SLOT_PAUSE_MILLIS;
         try {
             repeat(random.split(), each -> move(from, to, slots, isAtomic, each.nextInt(slotPauseMillis)));
-            repeat(random.split(), each -> keys.write(source.writer().client(), movedSlots.get(), each, wallClockMillis));
+            repeat(
+                    random.split(),
+                    each -> keys.write(source.writer().client(), movedSlots.get(), each, wallClockMillis));
             repeat(random.split(), each -> keys.observe(target, movedSlots.get(), each));
             lagging.forEach(servers -> repeat(random.split(), each -> pauseWrites(servers, each)));
             waiter.tryAwait(() -> movedSlots.get() >= slotsBeforeLoss || hasFailed, COPY_TIMEOUT);
@@ -137,8 +146,9 @@ final class CopyPromotion {
         String outcome = promote(fate, keys, lostAtMillis);
         return new CopyResult.Struck(
                 CopyFault.RESHARD_AND_PROMOTE,
-                movedSlots.get() + " slots of " + source.side().label(from) + " had moved " + (isAtomic ? "atomically " : "")
-                        + "to " + (isNewShard ? "a new shard" : to.name()) + "; " + fate.description + "; " + outcome,
+                movedSlots.get() + " slots of " + source.side().label(from) + " had moved "
+                        + (isAtomic ? "atomically " : "") + "to " + (isNewShard ? "a new shard" : to.name()) + "; "
+                        + fate.description + "; " + outcome,
                 phase,
                 startNanos,
                 lostNanos,
@@ -212,7 +222,8 @@ final class CopyPromotion {
                 errors.add("the report gives no time for some slots");
             } else if (result.isPromoted()) {
                 outcome = "the earliest reported time was "
-                        + Formats.duration(Duration.ofMillis(Math.max(0, lostAtMillis - Collections.min(times).toEpochMilli())))
+                        + Formats.duration(Duration.ofMillis(Math.max(
+                                0, lostAtMillis - Collections.min(times).toEpochMilli())))
                         + " before the loss";
             }
             verifier.add(keys.check(target, result));

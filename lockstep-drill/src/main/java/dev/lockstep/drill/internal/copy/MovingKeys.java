@@ -85,7 +85,11 @@ final class MovingKeys {
      *
      * @throws io.lettuce.core.RedisException if its outcome is unknown, after which no further write may follow
      */
-    void write(RedisCommands<String, String> source, int movedSlots, SplittableRandom random, LongSupplier wallClockMillis) {
+    void write(
+            RedisCommands<String, String> source,
+            int movedSlots,
+            SplittableRandom random,
+            LongSupplier wallClockMillis) {
         int index = random.nextInt(4) == 0 ? random.nextInt(slots.size()) : movedSlots + random.nextInt(2);
         String key = key(slots.get(index % slots.size()), "busy", random.nextInt(BUSY_PER_SLOT));
         List<Version> versions = Objects.requireNonNull(versionsByKey.get(key));
@@ -136,7 +140,8 @@ final class MovingKeys {
 
     /** Each key must have the value that it had at the reported time of its slot, or a later one. */
     CopyResult.Judged check(CopySide target, PromotionResult promotion) {
-        Map<Integer, LocalServer> owners = slots.stream().collect(Collectors.toMap(slot -> slot, slot -> ownerOf(target, slot)));
+        Map<Integer, LocalServer> owners =
+                slots.stream().collect(Collectors.toMap(slot -> slot, slot -> ownerOf(target, slot)));
         List<String> wrong = new ArrayList<>();
         versionsByKey.forEach((key, versions) -> {
             int slot = slotOf(key);
@@ -146,8 +151,11 @@ final class MovingKeys {
                 first++;
             }
             Object found = Objects.requireNonNull(owners.get(slot)).command("LRANGE", key, "0", "-1");
-            if (versions.stream().skip(first).noneMatch(version -> version.elements().equals(found))) {
-                wrong.add(key + " is " + found + ", but was " + versions.get(first).elements() + " at the reported time "
+            if (versions.stream()
+                    .skip(first)
+                    .noneMatch(version -> version.elements().equals(found))) {
+                wrong.add(key + " is " + found + ", but was "
+                        + versions.get(first).elements() + " at the reported time "
                         + Instant.ofEpochMilli(promisedMillis));
             }
         });

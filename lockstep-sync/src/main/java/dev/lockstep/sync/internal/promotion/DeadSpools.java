@@ -17,7 +17,8 @@ import java.util.stream.Collectors;
 /** The step of a promotion that applies the spool directories which the operator has named. Confined to one thread. */
 final class DeadSpools implements AutoCloseable {
 
-    private static final String WITHOUT_WRITES = "to promote the target without the buffered writes, which are then lost";
+    private static final String WITHOUT_WRITES =
+            "to promote the target without the buffered writes, which are then lost";
 
     private final List<Path> directories;
     private final SpoolReplay replay;
@@ -39,8 +40,9 @@ final class DeadSpools implements AutoCloseable {
             return List.of(); // a copy key by key has no spool
         }
         if (directories.isEmpty()) {
-            warnings.add("A sync process is not running, so the writes that it had buffered are left out. To apply them,"
-                    + " give its spool directory with --spool");
+            warnings.add(
+                    "A sync process is not running, so the writes that it had buffered are left out. To apply them,"
+                            + " give its spool directory with --spool");
             return List.of();
         }
         SpoolReplay.Found found = replay.open(copy);
@@ -57,7 +59,7 @@ final class DeadSpools implements AutoCloseable {
         }
         if (!found.missingSlots().isEmpty()) {
             warnings.add("The spool directory has no buffered writes for slots "
-                    + SlotRange.text(SlotRange.of(found.missingSlots()))
+                    + SlotRange.abbreviate(SlotRange.of(found.missingSlots()))
                     + ". Only a sync process that is still running can apply those");
             warnings.addAll(found.problems());
         }
@@ -76,8 +78,7 @@ final class DeadSpools implements AutoCloseable {
             return List.of();
         }
         progress.accept("Applying the writes that sync has left in its spool directory ...");
-        SpoolReplay.Result result =
-                replay.apply(context, SlotAssignment.read(node, context.metadataKeys()), progress);
+        SpoolReplay.Result result = replay.apply(context, SlotAssignment.read(node, context.metadataKeys()), progress);
         unappliedBytes = result.unappliedBytes();
         return result.problem().isEmpty() || acceptsIncomplete
                 ? List.of()

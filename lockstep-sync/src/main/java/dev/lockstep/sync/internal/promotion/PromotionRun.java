@@ -61,7 +61,11 @@ public final class PromotionRun {
      * @param spools the spool directories of processes that have died
      */
     public record Options(
-            MetadataKeys keys, boolean isDryRun, boolean acceptsIncomplete, boolean ignoresLiveSource, List<Path> spools) {}
+            MetadataKeys keys,
+            boolean isDryRun,
+            boolean acceptsIncomplete,
+            boolean ignoresLiveSource,
+            List<Path> spools) {}
 
     private final ServerAccess target;
     private final Options options;
@@ -161,7 +165,8 @@ public final class PromotionRun {
     }
 
     /** Has the running processes apply their spools, unless something stands in the way. Returns the refusals. */
-    private List<String> checkAndDrain(TargetNodes primaries, CopyProcesses processes, DeadSpools spools, boolean hasTargetFailed)
+    private List<String> checkAndDrain(
+            TargetNodes primaries, CopyProcesses processes, DeadSpools spools, boolean hasTargetFailed)
             throws RetryLaterException, InterruptedException {
         List<String> refusals = new ArrayList<>(PromotionChecks.refuseUnwritableServers(primaries));
         if (!refusals.isEmpty()) {

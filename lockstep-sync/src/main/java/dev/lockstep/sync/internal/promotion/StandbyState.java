@@ -81,7 +81,8 @@ record StandbyState(List<Shard> shards, Pending pending) {
             } catch (DivergenceException e) {
                 problem = String.valueOf(e.getMessage());
             }
-            // The keys of a shard that holds no slot yet are in the target from their former shards, whose times allow for it.
+            // The keys of a shard that holds no slot yet are in the target from their former shards, whose times allow
+            // for it.
             if (!slots.isEmpty()) {
                 shards.add(new Shard(SlotRange.of(slots), isTimeValid ? metadata.readSyncedTime() : null, problem));
             }

@@ -32,7 +32,8 @@ final class DrainOrder {
 
     private long admittedNanos;
 
-    DrainOrder(int shardNumber, SlotCoverage coverage, LongSupplier nanoClock, SlotTakeover.TakeoverCallbacks callbacks) {
+    DrainOrder(
+            int shardNumber, SlotCoverage coverage, LongSupplier nanoClock, SlotTakeover.TakeoverCallbacks callbacks) {
         this.shardNumber = shardNumber;
         this.coverage = coverage;
         this.nanoClock = nanoClock;
@@ -58,7 +59,8 @@ final class DrainOrder {
      * @return the last known slots of this shard and of the holders
      * @throws SlotsMovedException if the spools do not reach that far, or the order is unknown
      */
-    MovedSlotDecision.Views awaitHolders(Set<Integer> slots, long offset) throws RetryLaterException, InterruptedException {
+    MovedSlotDecision.Views awaitHolders(Set<Integer> slots, long offset)
+            throws RetryLaterException, InterruptedException {
         long ranBeforeNanos = ranBeforeNanos(offset);
         Map<Integer, Integer> holders = new HashMap<>();
         Map<Integer, SourceNodes.SlotsAtPosition> holderViews = new HashMap<>();
@@ -69,8 +71,8 @@ final class DrainOrder {
                 holderViews.put(holder, coverage.views(holder).lastKnownAfter(ranBeforeNanos));
             }
         }
-        MovedSlotDecision.Views views =
-                new MovedSlotDecision.Views(coverage.views(shardNumber).lastKnown().slots(), holders, holderViews);
+        MovedSlotDecision.Views views = new MovedSlotDecision.Views(
+                coverage.views(shardNumber).lastKnown().slots(), holders, holderViews);
         if (slots.stream().anyMatch(slot -> MovedSlotDecision.of(views, slot) == MovedSlotDecision.ORDER_UNKNOWN)) {
             throw ShardViews.notRecorded();
         }

@@ -30,7 +30,11 @@ final class IncomingKeys {
      *
      * @param snapshot the snapshot before that offset if the shard is new, so that keys may have arrived before it; otherwise null
      */
-    record Start(Generation generation, long offset, int database, @Nullable SnapshotFile snapshot) {}
+    record Start(
+            Generation generation,
+            long offset,
+            int database,
+            @Nullable SnapshotFile snapshot) {}
 
     private final Start start;
     private final PrimaryTimeline timeline;
@@ -59,7 +63,8 @@ final class IncomingKeys {
         this.older = context.newKeySet();
         this.newer = context.newKeySet();
         this.offset = start.offset;
-        this.stream = new CommandStream(start.generation.stream(), offset, start.database, CommandStream.MAX_BULK_BYTES);
+        this.stream =
+                new CommandStream(start.generation.stream(), offset, start.database, CommandStream.MAX_BULK_BYTES);
     }
 
     /** Whether the shard's copy has applied all that was read here, or follows another stream. */

@@ -122,7 +122,10 @@ final class MovedKeyFilter {
                 }
             }
             filtered = filtered.withCommand(
-                    i, remaining.size() == 1 ? AtomicMigrationFilter.NO_OP : RespCommand.of(remaining.toArray(byte[][]::new)));
+                    i,
+                    remaining.size() == 1
+                            ? AtomicMigrationFilter.NO_OP
+                            : RespCommand.of(remaining.toArray(byte[][]::new)));
         }
         if (!kept.isEmpty()) {
             keptKeys.put(unit.endOffset(), kept);
@@ -232,7 +235,8 @@ final class MovedKeyFilter {
             incoming = new IncomingKeys(
                     start,
                     theirPolls.timeline(),
-                    slot -> coverage.holder(slot) == session.shardNumber() && !coverage.isReplacedBySnapshot(shard, slot),
+                    slot -> coverage.holder(slot) == session.shardNumber()
+                            && !coverage.isReplacedBySnapshot(shard, slot),
                     session.context());
             incomingByShard.put(shard, incoming);
         }

@@ -162,7 +162,9 @@ public final class PsyncCopier implements SourceCopier {
         maxShardNumber = Math.max(maxShardNumber, number);
         Spool spool = Spool.open(spoolOf(number), SpoolLimits.of(context.options().maxSpoolBytes));
         ShardReceiver receiver = new ShardReceiver(
-                spool, psync.pollPrimary(shard.name(), PrimaryPolls.empty(context::nowNanos), spool), listener -> psync.create(shard.name(), spool, listener));
+                spool,
+                psync.pollPrimary(shard.name(), PrimaryPolls.empty(context::nowNanos), spool),
+                listener -> psync.create(shard.name(), spool, listener));
         ShardCopy copy = new ShardCopy(
                 number,
                 shard.name(),

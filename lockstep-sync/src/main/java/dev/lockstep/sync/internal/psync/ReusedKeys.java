@@ -62,7 +62,8 @@ final class ReusedKeys {
             RespCommand args = unit.command(i);
             ReplicatedCommand command = ReplicatedCommand.of(args);
             // A key that a module's command has created is found by its next deletion.
-            for (int index : command == null ? new int[0] : command.keyPositions().indexesOrEmpty(args)) {
+            for (int index :
+                    command == null ? new int[0] : command.keyPositions().indexesOrEmpty(args)) {
                 if (slots.departureAt(args.slot(index), offset) == null) {
                     continue;
                 }

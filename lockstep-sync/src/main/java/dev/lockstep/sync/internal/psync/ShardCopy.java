@@ -13,7 +13,6 @@ import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.DatabaseMixing;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ShardNodes;
-import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyMetadata;
 import dev.lockstep.sync.internal.sink.MemoryBudget;
@@ -208,7 +207,9 @@ final class ShardCopy extends CopyThread {
         long remainingBytes = bytesAfterDrain;
         boolean drained = remainingBytes >= 0 && receiver.isSuspended();
         long endOffset = generation.endOffset();
-        long bytes = drained ? remainingBytes : progress.unappliedBytes(generation.origin().offset(), endOffset);
+        long bytes = drained
+                ? remainingBytes
+                : progress.unappliedBytes(generation.origin().offset(), endOffset);
         return new SourceCopier.Backlog(drained, progress.isAdvancing(), bytes, endOffset);
     }
 

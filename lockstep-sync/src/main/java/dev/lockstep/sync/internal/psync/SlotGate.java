@@ -120,11 +120,11 @@ final class SlotGate {
         // ORDER_UNKNOWN: it had been applied before the takeover, and is being replayed because the target lost that
         // write. By now it could delete the new holder's keys.
         // Null: a slot is migrating back, so the unit is treated like any other.
-        MovedSlotDecision removal = onlyDeletes
-                        && slots.stream().allMatch(slot -> coverage.hasTransferred(shardNumber, slot))
-                ? MovedSlotDecision.ofRemoval(
-                        ownView(), slots, unit.endOffset(), coverage.lastTransferOffset(shardNumber))
-                : null;
+        MovedSlotDecision removal =
+                onlyDeletes && slots.stream().allMatch(slot -> coverage.hasTransferred(shardNumber, slot))
+                        ? MovedSlotDecision.ofRemoval(
+                                ownView(), slots, unit.endOffset(), coverage.lastTransferOffset(shardNumber))
+                        : null;
         if (removal == MovedSlotDecision.ORDER_UNKNOWN) {
             throw new SlotsMovedException(Message.of("sync.slots.deletes-lost"));
         }

@@ -141,8 +141,8 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     void setGeneration(Generation generation) throws IOException, InterruptedException {
         this.generation = generation;
         coverage.importLog(session.shardNumber()).open(generation, recordWriter.record());
-        boolean isNewShard =
-                recordWriter.phase() == ShardRecord.Phase.COPY && session.slots().get().isEmpty();
+        boolean isNewShard = recordWriter.phase() == ShardRecord.Phase.COPY
+                && session.slots().get().isEmpty();
         coverage.setResumePoint(session.shardNumber(), isNewShard ? null : resumePoint(null));
     }
 
@@ -151,11 +151,14 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         coverage.setResumePoint(session.shardNumber(), resumePoint(null));
     }
 
-    private IncomingKeys.Start resumePoint(@Nullable SnapshotFile withSnapshot) throws IOException, InterruptedException {
+    private IncomingKeys.Start resumePoint(@Nullable SnapshotFile withSnapshot)
+            throws IOException, InterruptedException {
         Generation current = Objects.requireNonNull(generation);
         ShardRecord record = recordWriter.record();
         SnapshotFile snapshot = record.phase() == ShardRecord.Phase.COPY ? current.snapshot() : null;
-        int database = snapshot == null ? record.database() : RdbSplitter.factsOf(snapshot).streamDatabase();
+        int database = snapshot == null
+                ? record.database()
+                : RdbSplitter.factsOf(snapshot).streamDatabase();
         return new IncomingKeys.Start(current, record.offset(), database, withSnapshot);
     }
 

@@ -83,7 +83,8 @@ public final class SpoolDrain implements SpoolReplay {
                 } catch (IOException e) {
                     problems.add("Cannot read the spool directory " + directory + ": " + FileText.describeFailure(e));
                 } catch (UncheckedIOException e) {
-                    problems.add("Cannot read the spool directory " + directory + ": " + FileText.describeWithPath(e.getCause()));
+                    problems.add("Cannot read the spool directory " + directory + ": "
+                            + FileText.describeWithPath(e.getCause()));
                 } catch (OperatorNeededException e) {
                     problems.add(String.valueOf(e.getMessage()).replaceFirst("\\.$", ""));
                 }
@@ -95,7 +96,8 @@ public final class SpoolDrain implements SpoolReplay {
                 bytes += found.generation.endOffset() - record.offset();
             }
         }
-        return new Found(spools.size(), bytes, missingSlots, problems.stream().distinct().toList());
+        return new Found(
+                spools.size(), bytes, missingSlots, problems.stream().distinct().toList());
     }
 
     private static List<Path> foldersOf(ShardRecord record, Path directory) throws IOException {
@@ -251,8 +253,9 @@ public final class SpoolDrain implements SpoolReplay {
         long lastReportNanos = lastProgressNanos;
         while (true) {
             Thread.sleep(POLL_MILLIS);
-            SourceCopier.Backlog backlog =
-                    copies.stream().map(ShardCopy::backlog).reduce(SourceCopier.Backlog.NONE, SourceCopier.Backlog::plus);
+            SourceCopier.Backlog backlog = copies.stream()
+                    .map(ShardCopy::backlog)
+                    .reduce(SourceCopier.Backlog.NONE, SourceCopier.Backlog::plus);
             long nowNanos = nanoClock.getAsLong();
             if (backlog.isDrained()) {
                 return new Result(backlog.bytes(), "");
@@ -277,7 +280,8 @@ public final class SpoolDrain implements SpoolReplay {
         try {
             stalled.throwIfFailed();
             String problem = stalled.progress().problem();
-            return "source shard " + stalled.shard() + " makes no progress" + (problem.isEmpty() ? "" : " (" + problem + ")");
+            return "source shard " + stalled.shard() + " makes no progress"
+                    + (problem.isEmpty() ? "" : " (" + problem + ")");
         } catch (SyncException e) {
             return String.valueOf(e.getMessage());
         }

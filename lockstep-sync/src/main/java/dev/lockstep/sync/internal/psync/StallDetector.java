@@ -22,7 +22,12 @@ final class StallDetector {
      * @param crossSlotNanos how much time the session has spent on commands across slots
      * @param awaitsMovedKeys whether the stream is held at a deletion that may be a key's move to another shard
      */
-    record State(Stage stage, LiveDecision.StreamStatus stream, long backlogBytes, long crossSlotNanos, boolean awaitsMovedKeys) {}
+    record State(
+            Stage stage,
+            LiveDecision.StreamStatus stream,
+            long backlogBytes,
+            long crossSlotNanos,
+            boolean awaitsMovedKeys) {}
 
     private long lastLiveNanos;
     private long lastCheckNanos;

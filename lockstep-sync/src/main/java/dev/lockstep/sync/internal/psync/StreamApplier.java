@@ -253,7 +253,8 @@ final class StreamApplier {
         reservation.releaseOverLimit();
     }
 
-    private void enqueueOrCutOff(List<ReplicationUnit> batch) throws RetryLaterException, InterruptedException, IOException {
+    private void enqueueOrCutOff(List<ReplicationUnit> batch)
+            throws RetryLaterException, InterruptedException, IOException {
         try {
             filterAndEnqueue(batch);
         } catch (SlotsMovedException e) {
@@ -391,7 +392,8 @@ final class StreamApplier {
      * Adds the slots of the keys whose deletion was removed from the unit. They need its checkpoint: when the unit is replayed, the other
      * shard's spool may no longer show that the keys have moved.
      */
-    private Map<Integer, List<TargetCommand>> withMovedKeys(Map<Integer, List<TargetCommand>> bySlot, ReplicationUnit unit) {
+    private Map<Integer, List<TargetCommand>> withMovedKeys(
+            Map<Integer, List<TargetCommand>> bySlot, ReplicationUnit unit) {
         List<DatabaseKey> keys = movedKeys == null ? List.of() : movedKeys.takeKeptKeys(unit);
         if (keys.isEmpty()) {
             return bySlot;

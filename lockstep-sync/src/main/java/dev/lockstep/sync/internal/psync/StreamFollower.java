@@ -207,7 +207,8 @@ final class StreamFollower {
             if (migrations != null) {
                 migrations.publishProgress();
                 migrations.publishSynced(
-                        timeline.completeBeforeNanos(generation, Math.min(durable.offset(), suspectKeys.consistentOffset())),
+                        timeline.completeBeforeNanos(
+                                generation, Math.min(durable.offset(), suspectKeys.consistentOffset())),
                         hasStreamEnded);
                 // reconcile() takes over the slots that have moved to this shard, and returns whether the slots are
                 // settled.
@@ -226,7 +227,8 @@ final class StreamFollower {
             boolean isKeepingUp = applyDelay.isKeepingUp(
                     applier.appliedOffset(),
                     generation.endOffset(),
-                    latencies.allowanceMillis() + (migrations == null ? 0 : session.source().pollIntervalMillis()));
+                    latencies.allowanceMillis()
+                            + (migrations == null ? 0 : session.source().pollIntervalMillis()));
             LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(
                     session.source().isStreaming(),
                     lagMillis,
@@ -236,7 +238,8 @@ final class StreamFollower {
                     latencies);
             long backlogBytes = generation.endOffset() - applier.appliedOffset();
             owner.onStalled(stallDetector.stallReason(
-                    new StallDetector.State(catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos(), applier.needsSource()),
+                    new StallDetector.State(
+                            catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos(), applier.needsSource()),
                     context.nowNanos()));
             catchUp.advance(applier, stream, hasStreamEnded);
             // New keys may become suspect all the time. So prompt repairs are enough to go live.

@@ -44,7 +44,11 @@ final class UnitBatchReader {
     /** A unit that has been read, but ends after {@code limitOffset}, or that {@code movedKeys} cannot decide yet. */
     private @Nullable ReplicationUnit held;
 
-    UnitBatchReader(CommandStream stream, UnknownCommandResolver unknownCommands, TargetNodes target, @Nullable MovedKeyFilter movedKeys) {
+    UnitBatchReader(
+            CommandStream stream,
+            UnknownCommandResolver unknownCommands,
+            TargetNodes target,
+            @Nullable MovedKeyFilter movedKeys) {
         this.movedKeys = movedKeys;
         this.target = target;
         this.stream = stream;

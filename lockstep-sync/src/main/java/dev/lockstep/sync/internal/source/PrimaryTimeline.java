@@ -87,7 +87,8 @@ public final class PrimaryTimeline {
         stalledSinceNanos = null;
         lastReplyNanos = nanoClock.getAsLong();
         Span same = spansByOffset.get(position.offset());
-        long answeredNanos = same != null && same.last().position().equals(position) ? same.answeredNanos() : lastReplyNanos;
+        long answeredNanos =
+                same != null && same.last().position().equals(position) ? same.answeredNanos() : lastReplyNanos;
         replaced.clear();
         spansByOffset.put(position.offset(), new Span(first, sample, answeredNanos));
         if (spansByOffset.size() > MAX_ENTRIES) {
@@ -157,7 +158,9 @@ public final class PrimaryTimeline {
         Sample reached = lastSampleUpTo(offset);
         // A primary that has restarted counts its offsets from an earlier point.
         return reached != null
-                        && generation.hasPassed(reached.position().replicationId(), reached.position().offset())
+                        && generation.hasPassed(
+                                reached.position().replicationId(),
+                                reached.position().offset())
                 ? (Long) reached.sentNanos()
                 : null;
     }

@@ -41,10 +41,8 @@ public final class SlotHistory {
     private record Poll(Position position, long sentNanos, String clusterNodes, SlotView own, BitSet staying) {
 
         static Poll of(Position position, long sentNanos, String clusterNodes) {
-            SlotView own = SlotView.parse(clusterNodes
-                    .lines()
-                    .filter(line -> line.contains("myself"))
-                    .collect(Collectors.joining("\n")));
+            SlotView own = SlotView.parse(
+                    clusterNodes.lines().filter(line -> line.contains("myself")).collect(Collectors.joining("\n")));
             BitSet staying = own.ownedOrImporting();
             own.migrating().keySet().forEach(staying::clear);
             return new Poll(position, sentNanos, clusterNodes, own, staying);
@@ -79,10 +77,13 @@ public final class SlotHistory {
             changed.stream().forEach(slot -> {
                 if (previous.staying.get(slot)) {
                     departures.put(
-                            slot, new Departure(previous.position.offset(), previous.sentNanos, offset, Long.MAX_VALUE));
+                            slot,
+                            new Departure(previous.position.offset(), previous.sentNanos, offset, Long.MAX_VALUE));
                 } else {
                     departures.computeIfPresent(
-                            slot, (same, open) -> new Departure(open.stableOffset, open.stableNanos, open.seenOffset, offset));
+                            slot,
+                            (same, open) ->
+                                    new Departure(open.stableOffset, open.stableNanos, open.seenOffset, offset));
                 }
             });
         }

@@ -51,7 +51,8 @@ class PrimaryPollsTest {
         assertThat(slots.departureAt(0, 300)).isNull();
         assertThat(slots.departureAt(1, 1)).isEqualTo(new SlotHistory.Departure(-1, null, 100, Long.MAX_VALUE));
         assertThat(slots.departureAt(2, 200)).isNull();
-        assertThat(slots.departureAt(2, 201)).isEqualTo(new SlotHistory.Departure(200, 390 * MILLI, 300, Long.MAX_VALUE));
+        assertThat(slots.departureAt(2, 201))
+                .isEqualTo(new SlotHistory.Departure(200, 390 * MILLI, 300, Long.MAX_VALUE));
         assertThat(slots.departureAt(3, 300)).isEqualTo(new SlotHistory.Departure(100, 190 * MILLI, 200, 300));
         assertThat(slots.departureAt(3, 301)).isNull();
         assertThat(polls.timeline().ranBeforeNanos(101)).isBetween(400 * MILLI, 401 * MILLI);
@@ -74,7 +75,8 @@ class PrimaryPollsTest {
 
     @Test
     void format1StaysReadable() throws IOException {
-        PrimaryPolls.Saved saved = PrimaryPolls.decode(Base64.getMimeDecoder().decode(STORED), () -> 600 * MILLI, NOW_MILLIS);
+        PrimaryPolls.Saved saved =
+                PrimaryPolls.decode(Base64.getMimeDecoder().decode(STORED), () -> 600 * MILLI, NOW_MILLIS);
 
         assertThat(saved.serverVersion()).isEqualTo("7.0.15");
         assertShowsTheMoves(saved.polls());
