@@ -364,7 +364,7 @@ public final class RdbSplitter {
                 + ") has a name of " + keyBytes
                 + " bytes. Lockstep's limit is an eighth of its Java heap, and at most 1 GB; now "
                 + MAX_KEY_BYTES + " bytes. Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx"
-                + ((HEAP_BYTES_PER_KEY_BYTE + 1) * keyBytes >> 20)
+                + (((HEAP_BYTES_PER_KEY_BYTE + 1) * keyBytes) >> 20)
                 + "m";
     }
 

@@ -283,6 +283,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         }
     }
 
+    @SuppressWarnings("ReferenceEquality")
     private void onBytes(ByteBuf bytes) {
         if (isEnded()) {
             return;
@@ -293,7 +294,9 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         } catch (IOException e) {
             boolean full = e instanceof SpoolFullException;
             Message reason = full ? Message.from(e) : describeWriteFailure(e);
-            if (receivingSnapshot) {
+            if (generation != null && generation != spool.current()) { // its reader has discarded it
+                close(Message.of("sync.link.full-copy-needed"));
+            } else if (receivingSnapshot) {
                 owner.stop(describeAbortedCopy(e, reason.toString()));
             } else {
                 owner.pause(Message.of("sync.psync.paused", node, reason), full);
