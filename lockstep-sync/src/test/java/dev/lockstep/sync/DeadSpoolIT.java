@@ -124,7 +124,7 @@ class DeadSpoolIT {
             assertThat(result.isPromoted()).isTrue();
             assertThat(result.unappliedBytes()).isZero();
             assertThat(data(target)).isEqualTo(written);
-            assertThat(result.shards().getFirst().syncedUntil()).isAfter(afterWrites);
+            assertThat(result.shards().get(0).syncedUntil()).isAfter(afterWrites);
         }
     }
 

@@ -109,7 +109,7 @@ class MovingKeysIT {
                     if (channel.endsWith(":del")) {
                         keys.add(key);
                     } else if (channel.endsWith(":restore") && previous.equals("__keyevent@0__:del" + key)) {
-                        keys.removeLast();
+                        keys.remove(keys.size() - 1);
                     }
                     previous = channel + key;
                 }
@@ -158,7 +158,7 @@ class MovingKeysIT {
 
                 assertThat(result.refusals()).isEmpty();
                 assertThat(countOld(target)).isEqualTo(1_000);
-                assertThat(result.shards().getFirst().syncedUntil()).isBefore(written);
+                assertThat(result.shards().get(0).syncedUntil()).isBefore(written);
             }
         }
     }

@@ -43,8 +43,8 @@ class ScanCoverageIT {
      * @param beforeBatch receives the number of keys seen so far. The scan gets only a few pages further until it returns
      */
     private long scan(LocalDeployment servers, IntConsumer beforeBatch) throws InterruptedException {
+        ExecutorService threads = Executors.newCachedThreadPool();
         try (NetworkThreads network = NetworkThreads.start(1);
-                ExecutorService threads = Executors.newCachedThreadPool();
                 Side side = Side.open("source", deployment(servers), network.resources(), System::nanoTime)) {
             KeyScan scan = new KeyScan(
                     side, 0, KeyFilter.ALL, SlotSets.all(), BOUND, new RateLimiter(0, System::nanoTime), threads);
@@ -58,6 +58,8 @@ class ScanCoverageIT {
                             .stream())
                     .isEmpty();
             return scan.keyCount();
+        } finally {
+            threads.shutdownNow();
         }
     }
 

@@ -38,6 +38,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
@@ -84,7 +85,7 @@ public final class SpoolDrain implements SpoolReplay {
                     problems.add("Cannot read the spool directory " + directory + ": " + FileText.describeFailure(e));
                 } catch (UncheckedIOException e) {
                     problems.add("Cannot read the spool directory " + directory + ": "
-                            + FileText.describeWithPath(e.getCause()));
+                            + FileText.describeWithPath(Objects.requireNonNull(e.getCause())));
                 } catch (OperatorNeededException e) {
                     problems.add(String.valueOf(e.getMessage()).replaceFirst("\\.$", ""));
                 }

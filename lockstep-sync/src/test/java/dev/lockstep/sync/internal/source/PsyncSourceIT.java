@@ -79,6 +79,28 @@ class PsyncSourceIT {
         }
     }
 
+    @Test
+    void aSnapshotThatIsDiscardedWhileItArrivesIsRequestedAgain() {
+        try (LocalDeployment servers = quick().config("rdbcompression", "no")
+                .config("rdb-key-save-delay", "100000")
+                .start()) {
+            for (int i = 0; i < 1_000; i++) {
+                servers.primary().command("SETRANGE", "key:" + i, "50000", "x");
+            }
+            try (Received received = new Received(servers.uri(), servers.primary(), folder)) {
+                received.awaitTold("copy", 1);
+                servers.primary().command("CONFIG", "SET", "rdb-key-save-delay", "0");
+
+                received.spool.abandon(received.current(), "it is damaged");
+
+                Received.until("an outcome", () -> received.times("arrived") + received.times("stopped") > 0);
+                assertThat(received.times("stopped"))
+                        .as("%s", received.reported)
+                        .isZero();
+            }
+        }
+    }
+
     /** What a server of its own makes of the snapshot: it checks length, structure and checksum. */
     private static long counterOf(byte[] snapshot) throws Exception {
         try (LocalDeployment other = LocalRedis.standalone()
