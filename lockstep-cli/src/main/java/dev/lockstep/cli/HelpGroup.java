@@ -84,7 +84,9 @@ record HelpGroup(String heading, List<String> names) {
                 List.of(
                         group(COMMON, "--to --copy-name --json"),
                         group("Stopping writes", "--leave-source-open --hold --no-pause --quiet-for --compare-paused"),
-                        group("Disaster recovery", "--source-lost --dry-run --accept-incomplete --ignore-live-source"));
+                        group(
+                                "Disaster recovery",
+                                "--source-lost --dry-run --accept-incomplete --ignore-live-source --spool"));
             case "backup" ->
                 List.of(
                         group(COMMON, "--from --dir --every --keep --once --config"),

@@ -129,6 +129,36 @@ class DeadSpoolIT {
     }
 
     @Tag("long")
+    @Test
+    void aSlotThatTwoRecordsListStaysCovered() throws Exception {
+        String records = MetadataKeys.UNNAMED.recordsKey();
+        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Object beforeMove;
+            Sync sync = Copies.inStep(Copies.slow(source, target, temp), BOUND);
+            try (sync) {
+                beforeMove = target.primary().command("HGET", records, "1");
+                source.primary(0).command("SET", key(100, "written"), "1");
+                SourceSlotsIT.move(source, source.primary(0), source.primary(16_000), 0, 0);
+                SourceSlotsIT.awaitTaken(target, 0, 16_000);
+            }
+            source.servers().forEach(LocalServer::kill);
+            // As if the process had died before the old shard's record, or any poll, showed the move.
+            target.primary().command("HSET", records, "1", String.valueOf(beforeMove));
+            try (Stream<Path> files = Files.walk(temp)) {
+                for (Path file : files.filter(path -> path.endsWith("polls")).toList()) {
+                    Files.delete(file);
+                }
+            }
+
+            PromotionResult result = run(promotionOf(target).spool(temp));
+
+            assertThat(result.refusals()).isEmpty();
+            assertThat(result.shards()).allMatch(PromotionResult.Shard::isComplete);
+        }
+    }
+
+    @Tag("long")
     @ParameterizedTest
     @CsvSource({"1, false", "2, false", "1, true"})
     void theSpoolsOfAClusterAreAppliedInOrder(int memberCount, boolean atomically) throws Exception {

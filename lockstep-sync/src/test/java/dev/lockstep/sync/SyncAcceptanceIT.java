@@ -126,7 +126,9 @@ class SyncAcceptanceIT {
     }
 
     private String lastLine() throws IOException {
-        List<String> lines = Files.readAllLines(folder.resolve("log"));
+        List<String> lines = Files.readAllLines(folder.resolve("log")).stream()
+                .filter(line -> !line.matches("[\\d:.]{12} .*")) // a log event may follow the progress that it explains
+                .toList();
         return lines.isEmpty() ? "" : lines.get(lines.size() - 1);
     }
 

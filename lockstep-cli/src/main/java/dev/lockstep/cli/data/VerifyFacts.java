@@ -88,6 +88,12 @@ record VerifyFacts(
         }
         print(output, "DIFFERENCE", differences, differing);
         print(output, "WHY INCONCLUSIVE", unsettledKeys, unsettled);
+        if (verdict.equals(VerifyResult.Verdict.UNSETTLED.name()) && unsettled > 0) {
+            output.line("");
+            output.line(
+                    "A key that keeps changing can be proven neither equal nor different. Raise --patience, or leave such keys"
+                            + " out with --exclude. A cut-over compares them while writes are paused.");
+        }
         if (!functions.isEmpty()) {
             output.line("");
             functions.forEach(text -> output.line("  functions: " + text));

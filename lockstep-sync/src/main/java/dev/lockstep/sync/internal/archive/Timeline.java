@@ -26,7 +26,8 @@ import org.jspecify.annotations.Nullable;
  */
 final class Timeline {
 
-    static final String MISSING_WRITES_REASON = "a shard's writes were not recorded, as can happen in a failover";
+    static final String MISSING_WRITES_REASON =
+            "a shard's writes were not recorded, as can happen in a failover, or before the first snapshot of a new shard";
 
     /**
      * Consecutive restorable moments of one file that need the same runs. A named moment is a segment by itself.

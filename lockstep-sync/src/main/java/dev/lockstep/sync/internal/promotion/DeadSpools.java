@@ -35,14 +35,16 @@ final class DeadSpools implements AutoCloseable {
      * Looks for the copy's spools, and returns the refusals. A promotion cannot be undone, so a directory that was meant to have some
      * and has none is refused.
      */
-    List<String> open(CopyRecord copy, CopyProcesses processes) {
+    List<String> open(CopyRecord copy, CopyProcesses processes, boolean isDryRun) {
         if (processes.areAllAnswering() || copy.shards().stream().allMatch(ShardRecord::isKeywise)) {
             return List.of(); // a copy key by key has no spool
         }
         if (directories.isEmpty()) {
-            warnings.add(
-                    "A sync process is not running, so the writes that it had buffered are left out. To apply them,"
-                            + " give its spool directory with --spool");
+            if (isDryRun) {
+                warnings.add(
+                        "A sync process is not running, so the writes that it has buffered would be lost. To apply them,"
+                                + " give its spool directory with --spool");
+            }
             return List.of();
         }
         SpoolReplay.Found found = replay.open(copy);

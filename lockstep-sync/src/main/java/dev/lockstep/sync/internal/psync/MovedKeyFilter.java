@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.source.PrimaryPolls;
 import dev.lockstep.sync.internal.source.SlotHistory;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.time.Duration;
@@ -68,6 +69,8 @@ final class MovedKeyFilter {
     /** The end of the spool when the primary was first found silent; -1 while it answers. */
     private long silentSinceOffset = -1;
 
+    private Message waitReason = Message.EMPTY;
+
     /** @param hasUnmarkedCleanups whether the shard also replicates the end of an atomic migration as deletions */
     MovedKeyFilter(
             CopySession session,
@@ -94,6 +97,7 @@ final class MovedKeyFilter {
         if (!mayBeMigration(unit)) {
             return unit;
         }
+        waitReason = Message.EMPTY;
         if (!isPolled(unit.endOffset())) {
             session.source().pollSoon();
             return null;
@@ -204,6 +208,7 @@ final class MovedKeyFilter {
             }
             if (incoming == null || ranBeforeNanos == null || !incoming.hasReadPast(ranBeforeNanos)) {
                 coverage.views(shard).pollSoon();
+                waitReason = Message.of("sync.lag.awaits-moved-keys", coverage.shardName(shard));
                 verdict = Verdict.UNDECIDED;
             }
         }
@@ -260,6 +265,11 @@ final class MovedKeyFilter {
                         .filter(selection::selectsSourceKey)
                         .map(selection::toTargetKey)
                         .toList();
+    }
+
+    /** Which other shard the last undecided unit waits for; empty if none. */
+    Message waitReason() {
+        return waitReason;
     }
 
     /** Waits briefly before an undecided unit is passed again. */

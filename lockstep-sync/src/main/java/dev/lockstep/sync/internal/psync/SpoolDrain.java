@@ -87,7 +87,8 @@ public final class SpoolDrain implements SpoolReplay {
                     problems.add("Cannot read the spool directory " + directory + ": "
                             + FileText.describeWithPath(Objects.requireNonNull(e.getCause())));
                 } catch (OperatorNeededException e) {
-                    problems.add(String.valueOf(e.getMessage()).replaceFirst("\\.$", ""));
+                    // Another directory is no remedy here.
+                    problems.add(String.valueOf(e.getMessage()).replaceFirst("(, or use another directory)?\\.$", ""));
                 }
             }
             ShardSpool found = spools.get(record.shardNumber());
@@ -103,6 +104,9 @@ public final class SpoolDrain implements SpoolReplay {
 
     private static List<Path> foldersOf(ShardRecord record, Path directory) throws IOException {
         String name = PsyncCopier.spoolName(record.shardNumber());
+        if (Files.isRegularFile(directory)) {
+            throw new IOException("it is not a directory");
+        }
         List<Path> folders = new ArrayList<>();
         try (Stream<Path> all = Files.walk(directory, SEARCH_DEPTH, FileVisitOption.FOLLOW_LINKS)) {
             for (Path folder : all.filter(path -> path.endsWith(name)).toList()) {
@@ -176,10 +180,12 @@ public final class SpoolDrain implements SpoolReplay {
             throws InterruptedException {
         Map<String, String> versions = new LinkedHashMap<>();
         SlotCoverage coverage = new SlotCoverage();
+        Map<Integer, BitSet> heldSlots = heldSlots(records);
         for (ShardRecord record : records) {
             ShardSpool found = spools.get(record.shardNumber());
             versions.put(nameOf(record), found == null ? "" : found.saved.serverVersion());
-            coverage.addShard(record.shardNumber(), nameOf(record), heldSlots(record, records));
+            coverage.addShard(
+                    record.shardNumber(), nameOf(record), Objects.requireNonNull(heldSlots.get(record.shardNumber())));
         }
         context.memory().setShardCount(records.size());
         context.libraries().expectShards(coverage.shardNames().keySet());
@@ -222,22 +228,31 @@ public final class SpoolDrain implements SpoolReplay {
         return Integer.toString(record.shardNumber());
     }
 
-    /** After a migration, the records of both shards list a slot for a while. The one that has claimed it last holds it. */
-    private BitSet heldSlots(ShardRecord record, List<ShardRecord> records) {
-        BitSet slots = SlotRange.toSet(record.slots());
-        for (ShardRecord other : records) {
-            if (!other.equals(record)) {
-                SlotRange.toSet(other.slots()).stream()
-                        .filter(slot -> slots.get(slot) && (owns(other, slot) || !owns(record, slot)))
-                        .forEach(slots::clear);
+    /**
+     * After a migration, the records of both shards list a slot for a while. Exactly one must go on listing it. Either choice is safe, but
+     * only the new shard can apply further writes to it.
+     */
+    private Map<Integer, BitSet> heldSlots(List<ShardRecord> records) {
+        Map<Integer, BitSet> slotsByShard = new HashMap<>();
+        BitSet taken = new BitSet();
+        for (boolean onlyKept : List.of(true, false)) {
+            for (ShardRecord record : records) {
+                BitSet slots = SlotRange.toSet(record.slots());
+                slots.andNot(taken);
+                if (onlyKept) {
+                    ShardSpool found = spools.get(record.shardNumber());
+                    slots.and(
+                            found == null
+                                    ? new BitSet()
+                                    : found.saved.polls().slots().keptSlots());
+                }
+                taken.or(slots);
+                slotsByShard
+                        .computeIfAbsent(record.shardNumber(), number -> new BitSet())
+                        .or(slots);
             }
         }
-        return slots;
-    }
-
-    private boolean owns(ShardRecord record, int slot) {
-        ShardSpool found = spools.get(record.shardNumber());
-        return found != null && found.saved.polls().slots().ownedSlots().get(slot);
+        return slotsByShard;
     }
 
     /** Records of format 1 do not name it. */

@@ -20,14 +20,14 @@ final class StallDetector {
      *
      * @param backlogBytes how much of the received stream is not applied
      * @param crossSlotNanos how much time the session has spent on commands across slots
-     * @param awaitsMovedKeys whether the stream is held at a deletion that may be a key's move to another shard
+     * @param waitReason which other shard the stream waits for; empty if none
      */
     record State(
             Stage stage,
             LiveDecision.StreamStatus stream,
             long backlogBytes,
             long crossSlotNanos,
-            boolean awaitsMovedKeys) {}
+            Message waitReason) {}
 
     private long lastLiveNanos;
     private long lastCheckNanos;
@@ -79,8 +79,8 @@ final class StallDetector {
         if (state.backlogBytes() < lastBacklogBytes) {
             return Message.EMPTY;
         }
-        if (state.awaitsMovedKeys()) {
-            return Message.of("sync.lag.slots-migrating");
+        if (!state.waitReason().isEmpty()) {
+            return state.waitReason();
         }
         // Blame cross-slot commands if they took more than half of the time since the last check.
         return 2 * (state.crossSlotNanos() - lastCrossSlotNanos) > nowNanos - lastCheckNanos

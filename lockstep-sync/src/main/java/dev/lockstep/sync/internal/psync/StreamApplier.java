@@ -197,6 +197,11 @@ final class StreamApplier {
         return isCutOff || unitReader.isUndecided();
     }
 
+    /** Which other shard the next unit waits for; empty if none. */
+    Message waitReason() {
+        return movedKeys != null && unitReader.isUndecided() ? movedKeys.waitReason() : Message.EMPTY;
+    }
+
     /** The offset up to which all keys are up to date. It stays behind the applied offset while a key is suspect. */
     long consistentOffset() {
         return suspectKeys.consistentOffset();

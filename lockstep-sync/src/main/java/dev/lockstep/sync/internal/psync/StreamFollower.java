@@ -172,6 +172,7 @@ final class StreamFollower {
         // Whether this shard's stream covers exactly the slots that the shard owns, with no import in progress.
         boolean slotsSettled = migrations == null;
         boolean lossGuardArmed = false;
+        boolean isDrained = false;
         // These measure how long an offset takes from received to applied, and from applied to repaired.
         ApplyDelayTracker applyDelay = new ApplyDelayTracker(generation.endOffset(), context::nowNanos);
         ApplyDelayTracker repairDelay =
@@ -206,10 +207,6 @@ final class StreamFollower {
             session.checkHealth(generation);
             if (migrations != null) {
                 migrations.publishProgress();
-                migrations.publishSynced(
-                        timeline.completeBeforeNanos(
-                                generation, Math.min(durable.offset(), suspectKeys.consistentOffset())),
-                        hasStreamEnded);
                 // reconcile() takes over the slots that have moved to this shard, and returns whether the slots are
                 // settled.
                 if (!isSuspended && migrations.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)) {
@@ -239,7 +236,7 @@ final class StreamFollower {
             long backlogBytes = generation.endOffset() - applier.appliedOffset();
             owner.onStalled(stallDetector.stallReason(
                     new StallDetector.State(
-                            catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos(), applier.needsSource()),
+                            catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos(), applier.waitReason()),
                     context.nowNanos()));
             catchUp.advance(applier, stream, hasStreamEnded);
             // New keys may become suspect all the time. So prompt repairs are enough to go live.
@@ -281,13 +278,23 @@ final class StreamFollower {
                 }
                 generation.release(durable.offset());
             }
-            boolean isDrained =
+            if (migrations != null) {
+                migrations.publishSynced(
+                        timeline.completeBeforeNanos(
+                                generation, Math.min(durable.offset(), suspectKeys.consistentOffset())),
+                        hasStreamEnded);
+            }
+            isDrained =
                     hasStreamEnded && durable.offset() == applier.appliedOffset() && !catchUp.isRestoringKnownKeys();
             if (isDrained) {
                 writeSyncedAt(suspectKeys.consistentOffset()); // an idle source moves its offset only every 10 s
             }
             // The spool may also end with a part of a command, which does not count.
             owner.setDrained(!isDrained ? -1 : applier.needsSource() ? backlogBytes : 0);
+        }
+        if (isDrained) {
+            writeSyncedAt(suspectKeys.consistentOffset()); // another shard may have finished since
+            metadata.readSyncedTime(); // waits for that write
         }
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.psync.LiveDecision.Stage;
 import dev.lockstep.sync.internal.server.RoundTripTime;
+import dev.lockstep.topology.Message;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -17,7 +18,8 @@ class StallDetectorTest {
         Latencies near = new Latencies(RoundTripTime.ZERO, RoundTripTime.ZERO);
         LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(true, 0, prompt, settled, false, near);
         return stall.stallReason(
-                        new StallDetector.State(stage, stream, waiting, SECONDS.toNanos(crossingSeconds), false),
+                        new StallDetector.State(
+                                stage, stream, waiting, SECONDS.toNanos(crossingSeconds), Message.EMPTY),
                         SECONDS.toNanos(second))
                 .toString();
     }
