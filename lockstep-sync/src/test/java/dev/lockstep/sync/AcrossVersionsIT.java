@@ -36,7 +36,7 @@ class AcrossVersionsIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);
     private static final String REFUSAL =
-            "The key 'with times' .database 0. cannot be copied: the value .RDB type 2[245]. has hash field TTLs, .*--lose field-expiry.*--exclude.*";
+            "The key 'with:times' .database 0. cannot be copied: the value .RDB type 2[245]. has hash field TTLs, .*--lose field-expiry.*--exclude.*";
 
     @TempDir
     Path spool;
@@ -182,7 +182,7 @@ class AcrossVersionsIT {
             writeFieldTtl(source, target);
             assertThatThrownBy(() -> sync.await(Duration.ofMillis(50), now -> {}))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContainingAll("key 'with times'", "--lose field-expiry");
+                    .hasMessageContainingAll("key 'with:times'", "--lose field-expiry");
         }
     }
 
@@ -196,16 +196,16 @@ class AcrossVersionsIT {
             assertThat(settings(source, target).preflight().findings().toString())
                     .contains("supports all values currently in the source");
             writeFieldTtl(source, target);
-            source.primary().command("COPY", "with times", "again");
+            source.primary().command("COPY", "with:times", "again");
             assertThat(settings(source, target).exclude("again").preflight().obstacles())
                     .singleElement()
                     .asString()
-                    .contains("'with times'", "--lose field-expiry");
+                    .contains("'with:times'", "--lose field-expiry");
             List<String> warnings = new CopyOnWriteArrayList<>();
             SyncSettings lossy = settings(source, target).lose("field-expiry").listener(Releases.collecting(warnings));
             assertThat(lossy.preflight().obstacles()).isEmpty();
             try (Sync sync = Copies.inStep(lossy, BOUND)) {
-                assertThat(target.primary().command("HMGET", "with times", "a", "b"))
+                assertThat(target.primary().command("HMGET", "with:times", "a", "b"))
                         .hasToString("[1, 2]");
                 assertThat(target.primary().command("HMGET", "again", "a", "b")).hasToString("[1, 2]");
                 assertThat(warnings)
@@ -226,7 +226,7 @@ class AcrossVersionsIT {
         try (LocalDeployment source = one();
                 LocalDeployment target = other()) {
             writeFieldTtl(source, target);
-            source.primary().command("HSET", "with times", "large", "x".repeat(2 << 20));
+            source.primary().command("HSET", "with:times", "large", "x".repeat(2 << 20));
             assertThat(settings(source, target).preflight().findings().toString())
                     .contains("Only a sample", "skipped 1 of these", "reports 1 hash key with field TTLs");
         }
@@ -256,7 +256,7 @@ class AcrossVersionsIT {
                 Releases.knows(source, "HPEXPIREAT") && !Releases.knows(target, "HPEXPIREAT"),
                 "No type that only one knows");
         LocalServer server = source.primary();
-        server.command("HSET", "with times", "a", "1", "b", "2");
-        server.command("HPEXPIRE", "with times", "7200000", "FIELDS", "1", "a");
+        server.command("HSET", "with:times", "a", "1", "b", "2");
+        server.command("HPEXPIRE", "with:times", "7200000", "FIELDS", "1", "a");
     }
 }
