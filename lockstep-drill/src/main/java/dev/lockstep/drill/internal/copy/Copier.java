@@ -80,6 +80,7 @@ final class Copier implements AutoCloseable {
     private int exitCount;
     private SourceLossPolicy sourceLossPolicy = SourceLossPolicy.UNEXPECTED;
     private int lossRefusalCount;
+    private boolean replacesTarget;
     private volatile CopierState state = CopierState.NONE;
 
     /**
@@ -109,6 +110,11 @@ final class Copier implements AutoCloseable {
         sourceLossPolicy = policy;
     }
 
+    /** Lets later copiers overwrite the keys of another source, as an operator must after a change of the source. */
+    synchronized void allowReplacingTarget() {
+        replacesTarget = true;
+    }
+
     /** How many copiers have exited, as expected, because the source had lost its data. */
     synchronized int lossRefusalCount() {
         return lossRefusalCount;
@@ -130,9 +136,9 @@ final class Copier implements AutoCloseable {
                     new ProcessBuilder(commandLine).redirectErrorStream(true).start();
             process = child;
             Writer writer = new OutputStreamWriter(child.getOutputStream(), StandardCharsets.UTF_8);
-            // The last input line tells the copier whether to accept a data loss at the source.
+            // The last two lines say whether to accept a data loss at the source, and to replace the target.
             writer.write(String.join("\n", stdinLines.get()) + "\n" + (sourceLossPolicy == SourceLossPolicy.ACCEPTED)
-                    + "\n");
+                    + "\n" + replacesTarget + "\n");
             writer.flush(); // stays open, because the copier ends when its input does
             Daemons.start("drill-copier", () -> readOutput(child));
         } catch (IOException e) {

@@ -2,6 +2,7 @@ package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
@@ -22,8 +23,9 @@ import java.util.function.UnaryOperator;
 
 /**
  * The main class of a drill's copier process, which runs {@code sync} until it is killed or a requested cut-over completes. Stdin has one
- * line each for the source URI, the target URI, the folder of the spool (the on-disk buffer), its position among the copy's processes, and
- * whether it accepts data loss at the source. It prints its progress, and exits when stdin closes.
+ * line each for the source URI, the target URI, the folder of the spool (the on-disk buffer), its position among the copy's processes,
+ * whether it accepts data loss at the source, and whether it may replace the target's keys.
+ * It prints its progress, and exits when stdin closes.
  */
 final class CopierMain {
 
@@ -51,6 +53,7 @@ final class CopierMain {
         Path spool = Path.of(Objects.requireNonNull(input.readLine()));
         Member member = Member.parse(Objects.requireNonNull(input.readLine()));
         boolean acceptsLoss = Boolean.parseBoolean(input.readLine());
+        Existing existing = Boolean.parseBoolean(input.readLine()) ? Existing.REPLACE : Existing.FAIL;
         Daemons.start("drill-parent", () -> exitOnEndOfInput(input));
         SyncListener listener = new SyncListener() {
             @Override
@@ -64,6 +67,7 @@ final class CopierMain {
                         .to(target)
                         .spool(spool)
                         .member(member)
+                        .existing(existing)
                         .acceptLoss(acceptsLoss ? Instant.now() : Instant.EPOCH)
                         .listener(listener))
                 .start()) {

@@ -296,6 +296,7 @@ final class CopyFaultInjector {
     private String exchangeSource(PlannedFault planned) throws InterruptedException {
         onCopierKilled.accept(copier.kill());
         source.exchange(planned);
+        copiers.all().forEach(Copier::allowReplacingTarget);
         copier.start();
         if (planned.alsoKillsCopier()) {
             waiter.tryAwait(() -> copier.state().phase() != SyncProgress.Phase.CONNECTING, RECOVERY_TIMEOUT);
