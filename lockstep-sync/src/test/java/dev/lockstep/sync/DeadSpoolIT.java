@@ -11,6 +11,9 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.source.PrimaryPolls;
 import dev.lockstep.sync.internal.source.PrimaryTimeline;
+import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.spool.SpoolLimits;
+import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -125,6 +128,72 @@ class DeadSpoolIT {
             assertThat(result.unappliedBytes()).isZero();
             assertThat(data(target)).isEqualTo(written);
             assertThat(result.shards().get(0).syncedUntil()).isAfter(afterWrites);
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void oneUnusableSpoolIsRefusedAlthoughOthersAreUsable() throws Exception {
+        Path spool = temp.resolve("spool");
+        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Sync sync = Copies.inStep(Copies.slow(source, target, spool).keysPerSecond(100), BOUND);
+            try (sync) {
+                write(source, 2_000);
+                awaitSpooled(source);
+            }
+            Map<String, String> written = data(source);
+            source.servers().forEach(LocalServer::kill);
+            Promotion promotion = promotionOf(target).spool(spool);
+
+            assertThat(run(promotion.spool(temp.resolve("typo"))).refusals())
+                    .singleElement()
+                    .asString()
+                    .contains("Cannot read the spool directory", "typo");
+            assertThat(run(promotion.spool(Files.createDirectory(temp.resolve("empty"))))
+                            .refusals())
+                    .singleElement()
+                    .asString()
+                    .contains("no buffered writes", "empty");
+            try (Stream<Path> folders = Files.walk(spool)) {
+                Spool locked = Spool.open(
+                        folders.filter(path -> path.endsWith("shard-2"))
+                                .findFirst()
+                                .orElseThrow(),
+                        SpoolLimits.of(1L << 30));
+                try (locked) {
+                    assertThat(run(promotion).refusals())
+                            .singleElement()
+                            .asString()
+                            .contains("is in use by process")
+                            .doesNotContain("another directory");
+                }
+            }
+
+            assertThat(run(promotion).isPromoted()).isTrue();
+            assertThat(data(target)).isEqualTo(written);
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aRunningMemberAppliesItsOwnSpoolInASharedDirectory() throws Exception {
+        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Members all = new Members(Copies.slow(source, target, temp).keysPerSecond(100), 2)) {
+            Verify verify = Verify.between(Deployment.parse(source.uri()), Deployment.parse(target.uri()));
+            all.get(0).acceptOrders(verify, CutOverListener.NONE);
+            write(source, 500);
+            awaitSpooled(source);
+            all.get(1).close();
+            Map<String, String> written = data(source);
+            source.servers().forEach(LocalServer::kill);
+
+            PromotionResult result = run(promotionOf(target).spool(temp));
+
+            assertThat(result.refusals()).isEmpty();
+            assertThat(result.warnings()).isEmpty();
+            assertThat(data(target)).isEqualTo(written);
         }
     }
 

@@ -1,11 +1,13 @@
 package dev.lockstep.sync.internal.copier;
 
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.sync.internal.sink.SlotAssignment;
 import java.util.BitSet;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
 /** Applies the spools that a dead process has left, without the source. A promotion uses it. Confined to one thread. */
@@ -16,7 +18,7 @@ public interface SpoolReplay extends AutoCloseable {
      *
      * @param unappliedBytes about how much of them the target lacks
      * @param missingSlots the slots of the shards that have no spool which continues the target's data
-     * @param problems why spools of this copy cannot be used, as sentences for the operator
+     * @param problems why a directory, or a spool of this copy in it, cannot be used, as sentences for the operator
      */
     record Found(int count, long unappliedBytes, BitSet missingSlots, List<String> problems) {}
 
@@ -25,8 +27,12 @@ public interface SpoolReplay extends AutoCloseable {
      */
     record Result(long unappliedBytes, String problem) {}
 
-    /** Finds and locks the spools of a copy's shards. Call it once. */
-    Found open(CopyRecord copy);
+    /**
+     * Finds and locks the spools of a copy's shards. Call it once.
+     *
+     * @param isRunning by shard number: whether a process applies that spool itself
+     */
+    Found open(CopyRecord copy, IntPredicate isRunning);
 
     /**
      * Applies what {@link #open} has found.
@@ -35,7 +41,7 @@ public interface SpoolReplay extends AutoCloseable {
      * @param assignment null unless members have shared the copy
      */
     Result apply(CopyContext context, @Nullable SlotAssignment assignment, Consumer<String> progress)
-            throws InterruptedException;
+            throws RetryLaterException, InterruptedException;
 
     @Override
     void close();

@@ -2,20 +2,19 @@ package dev.lockstep.sync.internal.promotion;
 
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.command.RespCommand;
+import dev.lockstep.sync.internal.copier.DrainWait;
 import dev.lockstep.sync.internal.copier.SourceCopier.Backlog;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.LeaseKeeper;
-import dev.lockstep.sync.internal.sink.LeaseRenewalDetector;
 import dev.lockstep.sync.internal.sink.SlotAssignment;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -25,10 +24,6 @@ import org.jspecify.annotations.Nullable;
 final class CopyProcesses implements AutoCloseable {
 
     private static final long POLL_MILLIS = 50;
-    private static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
-
-    /** A process that has died or hangs loses its lease within this time. */
-    private static final Duration STALL_TIMEOUT = Duration.ofMillis(LeaseRenewalDetector.LEASE_MILLIS + 2_000);
 
     /** A process whose lease has expired or was evicted takes it again within this time, if it is connected to the target. */
     private static final Duration LEASE_RECOVERY_TIME = Duration.ofMillis(LeaseKeeper.RENEW_INTERVAL_MILLIS + 1_000);
@@ -43,6 +38,7 @@ final class CopyProcesses implements AutoCloseable {
     private final List<Member> members = new ArrayList<>(List.of(Member.ONLY));
 
     private final List<DrainStatus> statuses = new ArrayList<>();
+    private final List<Member> answeringMembers = new ArrayList<>();
     private final List<String> silentProcesses = new ArrayList<>();
     /** The unapplied bytes that each process has reported last, even if it has died since. */
     private final Map<String, Long> bytesByProcess = new HashMap<>();
@@ -68,7 +64,7 @@ final class CopyProcesses implements AutoCloseable {
      * @param hasTargetFailed whether the target has just had an outage, after which a process needs time to reconnect
      */
     boolean inspect(boolean hasTargetFailed) throws RetryLaterException, InterruptedException {
-        poll(DrainRequest.INSPECT, processCount(), hasTargetFailed ? STALL_TIMEOUT : LEASE_RECOVERY_TIME);
+        poll(DrainRequest.INSPECT, processCount(), hasTargetFailed ? DrainWait.STALL_TIMEOUT : LEASE_RECOVERY_TIME);
         long startNanos = nanoClock.getAsLong();
         progress.accept(
                 !isAnyRunning()
@@ -84,7 +80,7 @@ final class CopyProcesses implements AutoCloseable {
                     && heardNanos - answeredNanos
                             > detectionTime().plusSeconds(1).toNanos();
             if ((isSourceSilent || isSourceAlive)
-                    && (silentProcesses.isEmpty() || hasElapsed(STALL_TIMEOUT, startNanos))) {
+                    && (silentProcesses.isEmpty() || hasElapsed(DrainWait.STALL_TIMEOUT, startNanos))) {
                 return isSourceAlive;
             }
             int answersBefore = statuses.size();
@@ -110,23 +106,24 @@ final class CopyProcesses implements AutoCloseable {
     /** Has the processes stop receiving, and waits until they have applied their spools, or make no more progress. */
     void drain() throws RetryLaterException, InterruptedException {
         List<String> ignored = List.copyOf(silentProcesses);
-        long lastProgressNanos = nanoClock.getAsLong();
-        long lastReportNanos = lastProgressNanos - REPORT_INTERVAL.toNanos();
-        while (!(backlog().isDrained() && ignored.containsAll(silentProcesses))
-                && !hasElapsed(STALL_TIMEOUT, lastProgressNanos)) {
-            if (unappliedBytes() > 0 && hasElapsed(REPORT_INTERVAL, lastReportNanos)) {
-                lastReportNanos = nanoClock.getAsLong();
-                progress.accept(String.format(
-                        Locale.ROOT,
-                        "Waiting for sync to apply the writes buffered in its spool directory: %,d bytes left ...",
-                        unappliedBytes()));
-            }
-            Thread.sleep(POLL_MILLIS);
-            poll(DrainRequest.DRAIN);
-            if (backlog().isAdvancing()) {
-                lastProgressNanos = nanoClock.getAsLong();
-            }
-        }
+        DrainWait.await(
+                backlogWithout(ignored),
+                () -> {
+                    poll(DrainRequest.DRAIN);
+                    return backlogWithout(ignored);
+                },
+                nanoClock,
+                progress);
+    }
+
+    /** A process that has fallen silent is not drained, unless it is ignored. */
+    private Backlog backlogWithout(List<String> ignored) {
+        Backlog answered = backlog();
+        return new Backlog(
+                answered.isDrained() && ignored.containsAll(silentProcesses),
+                answered.isAdvancing(),
+                unappliedBytes(),
+                answered.receivedCounter());
     }
 
     private void poll(DrainRequest request) throws RetryLaterException, InterruptedException {
@@ -152,6 +149,7 @@ final class CopyProcesses implements AutoCloseable {
         }
         List<Reply> replies = node.callInDatabase(0, reads, error -> false);
         statuses.clear();
+        answeringMembers.clear();
         silentProcesses.clear();
         for (int i = 0; i < replies.size(); i += 2) {
             String process = replies.get(i).string();
@@ -161,6 +159,7 @@ final class CopyProcesses implements AutoCloseable {
                     silentProcesses.add(process);
                 } else {
                     statuses.add(status);
+                    answeringMembers.add(members.get(i / 2));
                     bytesByProcess.put(process, status.backlog().bytes());
                 }
             }
@@ -175,9 +174,9 @@ final class CopyProcesses implements AutoCloseable {
         return !statuses.isEmpty() || !silentProcesses.isEmpty();
     }
 
-    /** Whether every process of the copy is running, and applies its own spool. */
-    boolean areAllAnswering() {
-        return statuses.size() >= processCount();
+    /** Whether a shard's process is running, and applies its own spool. */
+    boolean isAnswering(int shardNumber) {
+        return answeringMembers.stream().anyMatch(member -> member.owns(shardNumber));
     }
 
     private int processCount() {

@@ -5,7 +5,6 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyRecord;
-import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.SlotAssignment;
 import dev.lockstep.topology.SlotRange;
 import java.nio.file.Path;
@@ -32,11 +31,11 @@ final class DeadSpools implements AutoCloseable {
     }
 
     /**
-     * Looks for the copy's spools, and returns the refusals. A promotion cannot be undone, so a directory that was meant to have some
-     * and has none is refused.
+     * Looks for the copy's spools, and returns the refusals. A promotion cannot be undone, so each directory that cannot be
+     * used is refused.
      */
     List<String> open(CopyRecord copy, CopyProcesses processes, boolean isDryRun) {
-        if (processes.areAllAnswering() || copy.shards().stream().allMatch(ShardRecord::isKeywise)) {
+        if (copy.shards().stream().allMatch(shard -> shard.isKeywise() || processes.isAnswering(shard.shardNumber()))) {
             return List.of(); // a copy key by key has no spool
         }
         if (directories.isEmpty()) {
@@ -47,23 +46,23 @@ final class DeadSpools implements AutoCloseable {
             }
             return List.of();
         }
-        SpoolReplay.Found found = replay.open(copy);
+        SpoolReplay.Found found = replay.open(copy, processes::isAnswering);
+        if (!found.problems().isEmpty()) {
+            return found.problems().stream()
+                    .map(problem -> problem + ". Or leave out that --spool " + WITHOUT_WRITES)
+                    .toList();
+        }
         hasSpools = found.count() > 0;
         unappliedBytes = found.unappliedBytes();
         if (!hasSpools) {
-            String problem = found.problems().isEmpty()
-                    ? "There are no buffered writes that continue the target's data in "
-                            + directories.stream().map(Path::toString).collect(Collectors.joining(" or "))
-                            + ". Give the directory that sync had as its --spool, which by default is lockstep-spool in its"
-                            + " working directory"
-                    : found.problems().get(0);
-            return List.of(problem + ". Or leave out --spool " + WITHOUT_WRITES);
+            return List.of("The buffered writes in "
+                    + directories.stream().map(Path::toString).collect(Collectors.joining(" and "))
+                    + " do not continue the target's data. Give the directory of the last sync process, or leave out"
+                    + " --spool " + WITHOUT_WRITES);
         }
         if (!found.missingSlots().isEmpty()) {
             warnings.add("The spool directory has no buffered writes for slots "
-                    + SlotRange.abbreviate(SlotRange.of(found.missingSlots()))
-                    + ". Only a sync process that is still running can apply those");
-            warnings.addAll(found.problems());
+                    + SlotRange.abbreviate(SlotRange.of(found.missingSlots())));
         }
         return List.of();
     }
@@ -79,7 +78,6 @@ final class DeadSpools implements AutoCloseable {
         if (!hasSpools) {
             return List.of();
         }
-        progress.accept("Applying the writes that sync has left in its spool directory ...");
         SpoolReplay.Result result = replay.apply(context, SlotAssignment.read(node, context.metadataKeys()), progress);
         unappliedBytes = result.unappliedBytes();
         return result.problem().isEmpty() || acceptsIncomplete

@@ -161,10 +161,7 @@ public final class PsyncCopier implements SourceCopier {
     private void startShard(int number, Shard shard) {
         maxShardNumber = Math.max(maxShardNumber, number);
         Spool spool = Spool.open(spoolOf(number), SpoolLimits.of(context.options().maxSpoolBytes));
-        ShardReceiver receiver = new ShardReceiver(
-                spool,
-                psync.pollPrimary(shard.name(), PrimaryPolls.empty(context::nowNanos), spool),
-                listener -> psync.create(shard.name(), spool, listener));
+        ShardReceiver receiver = new ShardReceiver(psync, shard.name(), spool, PrimaryPolls.empty(context::nowNanos));
         ShardCopy copy = new ShardCopy(
                 number,
                 shard.name(),

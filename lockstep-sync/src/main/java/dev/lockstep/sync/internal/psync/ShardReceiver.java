@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.source.PrimaryPoller;
 import dev.lockstep.sync.internal.source.PrimaryPolls;
 import dev.lockstep.sync.internal.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.source.PsyncSource;
+import dev.lockstep.sync.internal.source.PsyncSourceFactory;
 import dev.lockstep.sync.internal.source.SourceListener;
 import dev.lockstep.sync.internal.source.SourceState;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -18,7 +19,6 @@ import dev.lockstep.topology.NodeAddress;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -52,11 +52,11 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
     private volatile boolean snapshotArriving;
     private volatile @Nullable String stopReason;
 
-    /** @param sourceFactory creates the replication connection, with this object as its listener */
-    ShardReceiver(Spool spool, PrimaryPoller poller, Function<SourceListener, PsyncSource> sourceFactory) {
+    /** @param polls what is known of the shard's primary so far */
+    ShardReceiver(PsyncSourceFactory psync, String shard, Spool spool, PrimaryPolls polls) {
         this.spool = spool;
-        this.poller = poller;
-        this.source = sourceFactory.apply(this);
+        this.poller = psync.pollPrimary(shard, polls, spool);
+        this.source = psync.create(shard, spool, this);
     }
 
     PrimaryTimeline timeline() {
@@ -92,7 +92,8 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
             throws IOException, RetryLaterException, InterruptedException {
         checkStopped();
         Generation current = spool.current();
-        ResumeDecision decision = ResumeDecision.of(record, spoolState(record, current), maxAppliedOffset >= 0);
+        ResumeDecision decision =
+                ResumeDecision.of(record, spoolState(record, current, refusedGeneration), maxAppliedOffset >= 0);
         Generation next = switch (decision) {
             case CONTINUE_STREAM, RESUME_SNAPSHOT, START_OVER -> Objects.requireNonNull(current);
             case REQUEST_STREAM -> requestStream(Objects.requireNonNull(record), current);
@@ -130,10 +131,10 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
      * Returns whether the spool has the stream from the record's offset, which snapshot it has, and whether the source has already refused
      * to continue the stream that the target followed.
      */
-    private ResumeDecision.SpoolState spoolState(@Nullable ShardRecord record, @Nullable Generation current) {
-        Generation former = refusedGeneration;
+    static ResumeDecision.SpoolState spoolState(
+            @Nullable ShardRecord record, @Nullable Generation current, @Nullable Generation refused) {
         boolean wasRefused =
-                record != null && former != null && former.hasPassed(record.replicationId(), record.offset());
+                record != null && refused != null && refused.hasPassed(record.replicationId(), record.offset());
         return new ResumeDecision.SpoolState(
                 record != null && current != null && current.contains(record.replicationId(), record.offset()),
                 current == null || current.snapshot() == null ? null : current.id(),
@@ -213,6 +214,10 @@ final class ShardReceiver implements SourceListener, AutoCloseable {
 
     void setSuspended(boolean suspend) {
         source.setSuspended(suspend);
+    }
+
+    void suspendBeforeStart() {
+        source.suspendBeforeStart();
     }
 
     /** Whether a promotion of the target has stopped the reception. */

@@ -5,9 +5,11 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.internal.copier.CopyEvents;
 import dev.lockstep.sync.internal.copier.CopyThread;
-import dev.lockstep.sync.internal.copier.SourceCopier;
+import dev.lockstep.sync.internal.copier.DrainWait;
+import dev.lockstep.sync.internal.copier.SourceCopier.Backlog;
 import dev.lockstep.sync.internal.copier.SpoolReplay;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.sink.CopyContext;
@@ -29,27 +31,22 @@ import java.io.UncheckedIOException;
 import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Runs the copies of a dead process on its spools, as that process would have during a promotion's drain. Confined to one thread. */
 public final class SpoolDrain implements SpoolReplay {
-
-    private static final long POLL_MILLIS = 50;
-    private static final Duration STALL_TIMEOUT = Duration.ofSeconds(12);
-    private static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
 
     /** A directory has a folder for each copy, which has one for each shard. */
     private static final int SEARCH_DEPTH = 2;
@@ -70,52 +67,60 @@ public final class SpoolDrain implements SpoolReplay {
     }
 
     @Override
-    public Found open(CopyRecord stored) {
+    public Found open(CopyRecord stored, IntPredicate isRunning) {
         copy = stored;
-        long bytes = 0;
-        BitSet missingSlots = new BitSet();
         List<String> problems = new ArrayList<>();
-        for (ShardRecord record : stored.shards()) {
-            for (Path directory : directories) {
-                try {
-                    for (Path folder : foldersOf(record, directory)) {
-                        openIfFurther(record, folder);
-                    }
-                } catch (IOException e) {
-                    problems.add("Cannot read the spool directory " + directory + ": " + FileText.describeFailure(e));
-                } catch (UncheckedIOException e) {
-                    problems.add("Cannot read the spool directory " + directory + ": "
-                            + FileText.describeWithPath(Objects.requireNonNull(e.getCause())));
-                } catch (OperatorNeededException e) {
-                    // Another directory is no remedy here.
-                    problems.add(String.valueOf(e.getMessage()).replaceFirst("(, or use another directory)?\\.$", ""));
+        for (Path directory : directories) {
+            try {
+                if (!openAllIn(directory, isRunning)) {
+                    problems.add("There are no buffered writes of this copy in " + directory
+                            + ". Give the directory that sync had as its --spool, which by default is lockstep-spool in"
+                            + " its working directory");
                 }
-            }
-            ShardSpool found = spools.get(record.shardNumber());
-            if (found == null) {
-                missingSlots.or(SlotRange.toSet(record.slots()));
-            } else {
-                bytes += found.generation.endOffset() - record.offset();
+            } catch (IOException e) {
+                problems.add("Cannot read the spool directory " + directory + ": " + FileText.describeFailure(e));
+            } catch (UncheckedIOException e) {
+                problems.add("Cannot read the spool directory " + directory + ": "
+                        + FileText.describeWithPath(Objects.requireNonNull(e.getCause())));
+            } catch (OperatorNeededException e) {
+                problems.add(e.reason());
             }
         }
-        return new Found(
-                spools.size(), bytes, missingSlots, problems.stream().distinct().toList());
+        long bytes = 0;
+        BitSet missingSlots = new BitSet();
+        for (ShardRecord record : stored.shards()) {
+            ShardSpool found = spools.get(record.shardNumber());
+            if (found != null) {
+                bytes += found.generation.endOffset() - record.offset();
+            } else if (!isRunning.test(record.shardNumber())) {
+                missingSlots.or(SlotRange.toSet(record.slots()));
+            }
+        }
+        return new Found(spools.size(), bytes, missingSlots, problems);
     }
 
-    private static List<Path> foldersOf(ShardRecord record, Path directory) throws IOException {
-        String name = PsyncCopier.spoolName(record.shardNumber());
+    /** Returns whether the directory has any spool of this copy. */
+    private boolean openAllIn(Path directory, IntPredicate isRunning) throws IOException {
         if (Files.isRegularFile(directory)) {
             throw new IOException("it is not a directory");
         }
-        List<Path> folders = new ArrayList<>();
+        List<Path> folders;
         try (Stream<Path> all = Files.walk(directory, SEARCH_DEPTH, FileVisitOption.FOLLOW_LINKS)) {
-            for (Path folder : all.filter(path -> path.endsWith(name)).toList()) {
-                if (Spool.hasFollowed(folder, record.replicationId())) {
-                    folders.add(folder);
+            folders = all.toList();
+        }
+        boolean hasSpool = false;
+        for (ShardRecord record : copy.shards()) {
+            for (Path folder : folders) {
+                if (folder.endsWith(PsyncCopier.spoolName(record.shardNumber()))
+                        && Spool.hasFollowed(folder, record.replicationId())) {
+                    hasSpool = true;
+                    if (!isRunning.test(record.shardNumber())) {
+                        openIfFurther(record, folder);
+                    }
                 }
             }
         }
-        return folders;
+        return hasSpool;
     }
 
     /** A process that was restarted with other addresses has left an older spool. */
@@ -145,19 +150,13 @@ public final class SpoolDrain implements SpoolReplay {
 
     /** A new full copy would need the source for its checks. */
     private static boolean continuesTarget(ShardRecord record, Generation generation) {
-        ResumeDecision decision = ResumeDecision.of(
-                record,
-                new ResumeDecision.SpoolState(
-                        generation.contains(record.replicationId(), record.offset()),
-                        generation.snapshot() == null ? null : generation.id(),
-                        false),
-                false);
+        ResumeDecision decision = ResumeDecision.of(record, ShardReceiver.spoolState(record, generation, null), false);
         return decision == ResumeDecision.CONTINUE_STREAM || decision == ResumeDecision.RESUME_SNAPSHOT;
     }
 
     @Override
     public Result apply(CopyContext context, @Nullable SlotAssignment assignment, Consumer<String> progress)
-            throws InterruptedException {
+            throws RetryLaterException, InterruptedException {
         long bytes = 0;
         String problem = "";
         for (Member member : assignment == null ? List.of(Member.ONLY) : assignment.members()) {
@@ -177,7 +176,7 @@ public final class SpoolDrain implements SpoolReplay {
     }
 
     private Result drain(List<ShardRecord> records, CopyContext context, Consumer<String> progress)
-            throws InterruptedException {
+            throws RetryLaterException, InterruptedException {
         Map<String, String> versions = new LinkedHashMap<>();
         SlotCoverage coverage = new SlotCoverage();
         Map<Integer, BitSet> heldSlots = heldSlots(records);
@@ -198,11 +197,8 @@ public final class SpoolDrain implements SpoolReplay {
                     ShardSpool found = spools.remove(record.shardNumber());
                     if (found != null) {
                         String name = nameOf(record);
-                        ShardReceiver receiver = new ShardReceiver(
-                                found.spool,
-                                psync.pollPrimary(name, found.saved.polls(), found.spool),
-                                listener -> psync.create(name, found.spool, listener));
-                        receiver.setSuspended(true);
+                        ShardReceiver receiver = new ShardReceiver(psync, name, found.spool, found.saved.polls());
+                        receiver.suspendBeforeStart();
                         copies.add(new ShardCopy(
                                 record.shardNumber(),
                                 name,
@@ -216,7 +212,8 @@ public final class SpoolDrain implements SpoolReplay {
                     }
                 }
                 copies.forEach(ShardCopy::start);
-                return awaitDrained(copies, progress);
+                Backlog left = DrainWait.await(backlogOf(copies), () -> backlogOf(copies), nanoClock, progress);
+                return new Result(left.bytes(), left.isDrained() ? "" : describeStall(copies));
             } finally {
                 CopyThread.stopAll(copies, context.timeout());
                 ShardCopy.releaseAll(copies);
@@ -264,28 +261,8 @@ public final class SpoolDrain implements SpoolReplay {
         return records.size() > 1 ? Deployment.Mode.CLUSTER : Deployment.Mode.STANDALONE;
     }
 
-    private Result awaitDrained(List<ShardCopy> copies, Consumer<String> progress) throws InterruptedException {
-        long lastProgressNanos = nanoClock.getAsLong();
-        long lastReportNanos = lastProgressNanos;
-        while (true) {
-            Thread.sleep(POLL_MILLIS);
-            SourceCopier.Backlog backlog = copies.stream()
-                    .map(ShardCopy::backlog)
-                    .reduce(SourceCopier.Backlog.NONE, SourceCopier.Backlog::plus);
-            long nowNanos = nanoClock.getAsLong();
-            if (backlog.isDrained()) {
-                return new Result(backlog.bytes(), "");
-            }
-            if (backlog.isAdvancing()) {
-                lastProgressNanos = nowNanos;
-            } else if (nowNanos - lastProgressNanos > STALL_TIMEOUT.toNanos()) {
-                return new Result(backlog.bytes(), describeStall(copies));
-            }
-            if (nowNanos - lastReportNanos > REPORT_INTERVAL.toNanos()) {
-                lastReportNanos = nowNanos;
-                progress.accept(String.format(Locale.ROOT, "%,d bytes left ...", backlog.bytes()));
-            }
-        }
+    private static Backlog backlogOf(List<ShardCopy> copies) {
+        return copies.stream().map(ShardCopy::backlog).reduce(Backlog.NONE, Backlog::plus);
     }
 
     private static String describeStall(List<ShardCopy> copies) {

@@ -132,6 +132,11 @@ public final class PsyncSource implements AutoCloseable {
         });
     }
 
+    /** Suspends at once, which is safe while there is no connection. */
+    public void suspendBeforeStart() {
+        suspended = true;
+    }
+
     /** Whether a suspension is in effect, so that the spool does not grow. */
     public boolean isSuspended() {
         return suspended;

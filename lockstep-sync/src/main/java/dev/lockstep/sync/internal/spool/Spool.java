@@ -85,9 +85,10 @@ public final class Spool implements AutoCloseable {
                     limits,
                     FolderLock.acquire(
                                     real.resolve(LOCK),
-                                    pid -> new OperatorNeededException(
+                                    pid -> cannotOpen(
                                             "The spool directory " + real + " is in use by process " + pid
-                                                    + ". Stop that process, or use another directory."))
+                                                    + ". Stop that process",
+                                            null))
                             .writePid());
             try {
                 spool.recover();
@@ -100,11 +101,16 @@ public final class Spool implements AutoCloseable {
             String reason = e instanceof FileAlreadyExistsException
                     ? e.getMessage() + " is not a directory"
                     : FileText.describeFailure(e).toString();
-            throw new OperatorNeededException(
+            throw cannotOpen(
                     "Cannot use the spool directory " + folder + ": " + reason
-                            + ". Check its permissions and free space, or use another directory.",
+                            + ". Check its permissions and free space",
                     e);
         }
+    }
+
+    /** The exception's reason suits a caller that needs this very folder. */
+    private static OperatorNeededException cannotOpen(String reason, @Nullable IOException cause) {
+        return new OperatorNeededException(reason + ", or use another directory.", reason, cause);
     }
 
     /** Runs a task in the background. If the spool is closed, the task is skipped, and the next {@link #open} cleans up instead. */
