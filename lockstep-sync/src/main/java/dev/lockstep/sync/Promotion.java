@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.promotion.PromotionRun;
 import dev.lockstep.sync.internal.promotion.PromotionRun.Options;
-import dev.lockstep.sync.internal.psync.SpoolDrain;
+import dev.lockstep.sync.internal.psync.PsyncSpoolReplay;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
@@ -101,7 +101,7 @@ public final class Promotion {
             return new PromotionRun(
                             access,
                             options,
-                            () -> new SpoolDrain(options.spools(), System::nanoTime, System::currentTimeMillis),
+                            () -> new PsyncSpoolReplay(options.spools(), System::nanoTime, System::currentTimeMillis),
                             progress,
                             System::nanoTime,
                             System::currentTimeMillis)

@@ -129,7 +129,7 @@ public final class PromotionRun {
         KeySelection selection = CopyRecord.parseSelection(copy.selection());
         String source = describeSource(copy, new CopyMetadata(store).read(CopyMetadata.Field.SOURCE));
         try (CopyProcesses processes = new CopyProcesses(store.connection(), keys, nanoClock, progress);
-                DeadSpools spools = new DeadSpools(options.spools(), newSpoolReplay.get())) {
+                SpoolReplayStep spools = new SpoolReplayStep(options.spools(), newSpoolReplay.get())) {
             List<String> refusals = checkAndDrain(primaries, processes, spools, hasTargetFailed);
             StandbyState state = inspect(primaries);
             Instant promotedAt = null;
@@ -166,7 +166,7 @@ public final class PromotionRun {
 
     /** Has the running processes apply their spools, unless something stands in the way. Returns the refusals. */
     private List<String> checkAndDrain(
-            TargetNodes primaries, CopyProcesses processes, DeadSpools spools, boolean hasTargetFailed)
+            TargetNodes primaries, CopyProcesses processes, SpoolReplayStep spools, boolean hasTargetFailed)
             throws RetryLaterException, InterruptedException {
         List<String> refusals = new ArrayList<>(PromotionChecks.refuseUnwritableServers(primaries));
         if (!refusals.isEmpty()) {

@@ -36,7 +36,7 @@ import org.jspecify.annotations.Nullable;
 final class MovedKeyFilter {
 
     /** The copy of a new shard begins long before. */
-    private static final Duration UNCLAIMED_TIMEOUT = Duration.ofSeconds(10);
+    private static final Duration NO_IMPORTER_TIMEOUT = Duration.ofSeconds(10);
 
     /** A stream that still grows after this silence of its primary comes through a replica, from a primary that cannot be polled. */
     private static final Duration UNREACHABLE_TIMEOUT = Duration.ofSeconds(10);
@@ -63,8 +63,8 @@ final class MovedKeyFilter {
     /** The source keys that were removed from the units that are not queued yet, by the units' end offsets. */
     private final Map<Long, List<DatabaseKey>> keptKeys = new HashMap<>();
 
-    /** The poll since which no copied shard has claimed a leaving slot. */
-    private @Nullable Long unclaimedSinceNanos;
+    /** The poll since which no copied shard has imported a leaving slot. */
+    private @Nullable Long noImporterSinceNanos;
 
     /** The end of the spool when the primary was first found silent; -1 while it answers. */
     private long silentSinceOffset = -1;
@@ -106,14 +106,14 @@ final class MovedKeyFilter {
         List<DatabaseKey> kept = new ArrayList<>();
         for (int i = 0; i < unit.commandCount(); i++) {
             RespCommand args = unit.command(i);
-            SlotHistory.Departure departure = departureOf(args, unit);
-            if (departure == null) {
+            SlotHistory.Migration migration = migrationOf(args, unit);
+            if (migration == null) {
                 continue;
             }
             List<byte[]> remaining = new ArrayList<>(List.of(args.bytes(0)));
             for (int index = 1; index < args.argCount(); index++) {
                 DatabaseKey key = DatabaseKey.of(unit.database(i), args.bytes(index));
-                switch (classify(key, args.slot(index), unit, departure)) {
+                switch (classify(key, args.slot(index), unit, migration)) {
                     case DELETED -> remaining.add(key.bytes());
                     case MOVED -> kept.add(key);
                     case SUSPECT -> {
@@ -155,8 +155,8 @@ final class MovedKeyFilter {
         return delete.argCount() > 1 && coverage.holder(delete.slot(1)) == session.shardNumber();
     }
 
-    private SlotHistory.@Nullable Departure departureOf(RespCommand delete, ReplicationUnit unit) {
-        return isHeld(delete) ? polls.slots().departureAt(delete.slot(1), unit.endOffset()) : null;
+    private SlotHistory.@Nullable Migration migrationOf(RespCommand delete, ReplicationUnit unit) {
+        return isHeld(delete) ? polls.slots().migrationAt(delete.slot(1), unit.endOffset()) : null;
     }
 
     /** Whether the slots have been polled after this offset, or that cannot be expected. */
@@ -175,14 +175,14 @@ final class MovedKeyFilter {
                         || polled.replicationId().equals(generation.replicationIdAt(offset)));
     }
 
-    private Verdict classify(DatabaseKey key, int slot, ReplicationUnit unit, SlotHistory.Departure departure)
+    private Verdict classify(DatabaseKey key, int slot, ReplicationUnit unit, SlotHistory.Migration migration)
             throws RetryLaterException, InterruptedException, IOException {
         Verdict verdict = findAtOtherShards(key, slot, unit.endOffset());
-        if (verdict == Verdict.DELETED || unit.endOffset() > departure.seenOffset()) {
+        if (verdict == Verdict.DELETED || unit.endOffset() > migration.seenOffset()) {
             return verdict;
         }
         // The slot may still have been stable, so the key may have been created again, and have moved later.
-        boolean isComplete = reusedKeys.readAhead(unit, departure.seenOffset());
+        boolean isComplete = reusedKeys.readAhead(unit, migration.seenOffset());
         if (reusedKeys.isUsedAfter(key, unit.endOffset())) {
             return Verdict.DELETED;
         }
@@ -191,13 +191,13 @@ final class MovedKeyFilter {
 
     private Verdict findAtOtherShards(DatabaseKey key, int slot, long offset)
             throws RetryLaterException, InterruptedException {
-        List<Integer> claimants = coverage.claimantsOf(slot, session.shardNumber());
-        if (claimants.isEmpty()) {
-            return withoutClaimant(slot);
+        List<Integer> importers = coverage.importersOf(slot, session.shardNumber());
+        if (importers.isEmpty()) {
+            return withoutImporter(slot);
         }
-        unclaimedSinceNanos = null;
+        noImporterSinceNanos = null;
         Verdict verdict = Verdict.DELETED;
-        for (int shard : claimants) {
+        for (int shard : importers) {
             if (coverage.isReplacedBySnapshot(shard, slot)) {
                 return Verdict.MOVED; // or the snapshot will remove it
             }
@@ -216,16 +216,18 @@ final class MovedKeyFilter {
     }
 
     /** The migration was called off, or the slot goes to a node that is not copied yet, or cannot be reached. */
-    private Verdict withoutClaimant(int slot) {
-        if (polls.slots().keeps(slot)) {
+    private Verdict withoutImporter(int slot) {
+        if (polls.slots().isStaying(slot)) {
             return Verdict.DELETED;
         }
         // By the polls, so that it does not pass once the source is lost.
         long polledAtNanos = polls.slots().polledAtNanos();
-        if (unclaimedSinceNanos == null) {
-            unclaimedSinceNanos = polledAtNanos;
+        if (noImporterSinceNanos == null) {
+            noImporterSinceNanos = polledAtNanos;
         }
-        return polledAtNanos - unclaimedSinceNanos > UNCLAIMED_TIMEOUT.toNanos() ? Verdict.SUSPECT : Verdict.UNDECIDED;
+        return polledAtNanos - noImporterSinceNanos > NO_IMPORTER_TIMEOUT.toNanos()
+                ? Verdict.SUSPECT
+                : Verdict.UNDECIDED;
     }
 
     /** Null while the shard has no stream that could be read. */

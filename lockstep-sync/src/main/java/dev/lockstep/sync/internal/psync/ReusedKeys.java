@@ -64,7 +64,7 @@ final class ReusedKeys {
             // A key that a module's command has created is found by its next deletion.
             for (int index :
                     command == null ? new int[0] : command.keyPositions().indexesOrEmpty(args)) {
-                if (slots.departureAt(args.slot(index), offset) == null) {
+                if (slots.migrationAt(args.slot(index), offset) == null) {
                     continue;
                 }
                 if (deleted.contains(unit.database(i), args.view(index))) {

@@ -13,7 +13,7 @@ import java.util.Objects;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** Reads one source shard's slots and offset, also after the shard has dissolved by giving away its last slot, or has been lost. Thread-safe. */
+/** Reads one source shard's slots and offset, also after it has given away its last slot (dissolved), or has been lost. Thread-safe. */
 final class ShardViews {
 
     private record Sample(Node primary, SourceNodes.SlotsAtPosition view, boolean isFinal) {}

@@ -165,15 +165,15 @@ final class SlotCoverage {
     }
 
     /** The shards, other than the given one, whose primaries owned or imported a slot at their last poll. */
-    synchronized List<Integer> claimantsOf(int slot, int exceptShard) {
-        List<Integer> claimants = new ArrayList<>();
+    synchronized List<Integer> importersOf(int slot, int exceptShard) {
+        List<Integer> importers = new ArrayList<>();
         states.forEach((number, state) -> {
             PrimaryPolls polls = state.views.polls();
-            if (number != exceptShard && polls != null && polls.slots().claims(slot)) {
-                claimants.add(number);
+            if (number != exceptShard && polls != null && polls.slots().ownsOrImports(slot)) {
+                importers.add(number);
             }
         });
-        return claimants;
+        return importers;
     }
 
     /** From where the other copies may read a shard's spool; null if not yet. */
@@ -224,7 +224,7 @@ final class SlotCoverage {
     synchronized @Nullable Long syncedNanosOfSlots(int shardNumber, long streamNanos) {
         ShardState state = stateOf(shardNumber);
         SlotHistory history = Objects.requireNonNull(state.views.polls()).slots();
-        BitSet undisputed = history.keptSlots();
+        BitSet undisputed = history.stayingSlots();
         states.forEach((number, other) -> {
             PrimaryPolls polls = other.views.polls();
             if (number != shardNumber && polls != null) { // it learns of an atomic handoff first
@@ -235,11 +235,11 @@ final class SlotCoverage {
         leaving.andNot(undisputed);
         long nanos = streamNanos;
         for (int slot = leaving.nextSetBit(0); slot >= 0; slot = leaving.nextSetBit(slot + 1)) {
-            SlotHistory.Departure departure = history.departureAt(slot, Long.MAX_VALUE);
-            Long slotNanos = departure == null ? null : departure.stableNanos();
-            Long claimantsNanos = earliestSyncedNanos(claimantsOf(slot, shardNumber));
-            if (slotNanos == null || (claimantsNanos != null && claimantsNanos - slotNanos > 0)) {
-                slotNanos = claimantsNanos;
+            SlotHistory.Migration migration = history.migrationAt(slot, Long.MAX_VALUE);
+            Long slotNanos = migration == null ? null : migration.stableNanos();
+            Long importersNanos = earliestSyncedNanos(importersOf(slot, shardNumber));
+            if (slotNanos == null || (importersNanos != null && importersNanos - slotNanos > 0)) {
+                slotNanos = importersNanos;
             }
             if (slotNanos == null) {
                 return null;

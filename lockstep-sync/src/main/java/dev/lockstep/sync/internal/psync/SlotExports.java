@@ -91,7 +91,7 @@ final class SlotExports {
         int slot = unit.command(0).slot(1);
         // MovedKeyFilter has held the unit back until a poll had passed it.
         if (coverage.holder(slot) != session.shardNumber()
-                || session.source().polls().slots().departureAt(slot, unit.endOffset()) == null) {
+                || session.source().polls().slots().migrationAt(slot, unit.endOffset()) == null) {
             return false;
         }
         Ownership current = awaitOwnership(unit);

@@ -118,7 +118,7 @@ final class StreamApplier {
     private long enqueuedOffset;
 
     /** Whether a promotion's drain has come to a unit whose order among the shards' streams only the source could tell. */
-    private boolean isCutOff;
+    private boolean isOrderUnknown;
 
     /** @param record the shard's stored progress, which gives the offset and database at which to begin */
     StreamApplier(
@@ -189,12 +189,12 @@ final class StreamApplier {
 
     /** Whether every unit is applied that the spool held at the last {@link #applyAvailable}, unless it {@link #needsSource}. */
     boolean hasAppliedAll() {
-        return queue.isEmpty() && (isCutOff || (unitReader.isExhausted() && !unitReader.holdsUnitBack()));
+        return queue.isEmpty() && (isOrderUnknown || (unitReader.isExhausted() && !unitReader.holdsUnitBack()));
     }
 
     /** Whether the next unit cannot be applied without the source, because slots may have been moving. */
     boolean needsSource() {
-        return isCutOff || unitReader.isUndecided();
+        return isOrderUnknown || unitReader.isUndecided();
     }
 
     /** Which other shard the next unit waits for; empty if none. */
@@ -234,14 +234,14 @@ final class StreamApplier {
                 : primaries.roundTripTime().scaleBatchSize(MAX_UNSHARDED_QUEUE_BYTES);
         long freeBytes = Math.min(maxBytes, memory.bytesPerShard(MemoryBudget.Use.QUEUE)) - queue.heapBytes();
         long waitNanos = hasQueued || !mayWait ? 0 : IDLE_WAIT_NANOS;
-        if (isCutOff && !receiver.isSuspended()) {
+        if (isOrderUnknown && !receiver.isSuspended()) {
             throw new RetryLaterException(Message.of("sync.psync.promotion-ended"));
-        } else if (isCutOff) {
+        } else if (isOrderUnknown) {
             TimeUnit.NANOSECONDS.sleep(waitNanos);
         } else if (freeBytes > 0) {
-            enqueueOrCutOff(unitReader.read(freeBytes, waitNanos));
+            enqueueUntilOrderUnknown(unitReader.read(freeBytes, waitNanos));
         }
-        sender.sendAndReceive(freeBytes > 0 && !isCutOff && !unitReader.isExhausted());
+        sender.sendAndReceive(freeBytes > 0 && !isOrderUnknown && !unitReader.isExhausted());
         // Keep reserved only the memory that exceeds this shard's own budget.
         reservation.shrinkTo(Math.max(
                 2L * stream.extraBufferBytes(), queue.heapBytes() - memory.bytesPerShard(MemoryBudget.Use.QUEUE)));
@@ -258,7 +258,7 @@ final class StreamApplier {
         reservation.releaseOverLimit();
     }
 
-    private void enqueueOrCutOff(List<ReplicationUnit> batch)
+    private void enqueueUntilOrderUnknown(List<ReplicationUnit> batch)
             throws RetryLaterException, InterruptedException, IOException {
         try {
             filterAndEnqueue(batch);
@@ -266,7 +266,7 @@ final class StreamApplier {
             if (!receiver.isSuspended()) {
                 throw e;
             }
-            isCutOff = true;
+            isOrderUnknown = true;
         }
     }
 

@@ -6,7 +6,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
-import dev.lockstep.sync.internal.spool.NoteFile;
+import dev.lockstep.sync.internal.spool.PollsFile;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
@@ -44,7 +44,7 @@ public final class PrimaryPoller implements AutoCloseable {
     private final PrimaryTimeline timeline;
 
     /** Null unless the polls are those of a copy. */
-    private final @Nullable NoteFile file;
+    private final @Nullable PollsFile file;
 
     private final AtomicBoolean isExtraPollDue = new AtomicBoolean();
     private volatile long extraIntervalMillis = MIN_EXTRA_INTERVAL_MILLIS;
@@ -67,7 +67,7 @@ public final class PrimaryPoller implements AutoCloseable {
             ServerLinkOpener opener,
             String shard,
             PrimaryPolls polls,
-            @Nullable NoteFile file,
+            @Nullable PollsFile file,
             LongSupplier nanoClock,
             LongSupplier wallClockMillis) {
         this.source = source;

@@ -29,7 +29,7 @@ public final class SlotHistory {
      * @param seenOffset the offset of the first poll that found the slot leaving. After it, the shard creates no key in the slot
      * @param endOffset the offset of the poll that found the migration called off; {@code Long.MAX_VALUE} if none has
      */
-    public record Departure(long stableOffset, @Nullable Long stableNanos, long seenOffset, long endOffset) {}
+    public record Migration(long stableOffset, @Nullable Long stableNanos, long seenOffset, long endOffset) {}
 
     /**
      * One answered poll. The slots were read after the position.
@@ -49,7 +49,7 @@ public final class SlotHistory {
         }
     }
 
-    private final Map<Integer, Departure> departures = new ConcurrentHashMap<>();
+    private final Map<Integer, Migration> migrations = new ConcurrentHashMap<>();
     private volatile long firstOffset;
     private volatile @Nullable Poll latest;
 
@@ -76,14 +76,14 @@ public final class SlotHistory {
             changed.xor(poll.staying);
             changed.stream().forEach(slot -> {
                 if (previous.staying.get(slot)) {
-                    departures.put(
+                    migrations.put(
                             slot,
-                            new Departure(previous.position.offset(), previous.sentNanos, offset, Long.MAX_VALUE));
+                            new Migration(previous.position.offset(), previous.sentNanos, offset, Long.MAX_VALUE));
                 } else {
-                    departures.computeIfPresent(
+                    migrations.computeIfPresent(
                             slot,
                             (same, open) ->
-                                    new Departure(open.stableOffset, open.stableNanos, open.seenOffset, offset));
+                                    new Migration(open.stableOffset, open.stableNanos, open.seenOffset, offset));
                 }
             });
         }
@@ -113,30 +113,30 @@ public final class SlotHistory {
         TimeUnit.NANOSECONDS.timedWait(this, waitNanos);
     }
 
-    /** The departure of one of the shard's slots that includes an offset; null if the polls show none. */
-    public @Nullable Departure departureAt(int slot, long offset) {
+    /** The migration of one of the shard's slots that includes an offset; null if the polls show none. */
+    public @Nullable Migration migrationAt(int slot, long offset) {
         Poll poll = latest;
-        Departure known = departures.get(slot);
+        Migration known = migrations.get(slot);
         if (known != null) {
             return offset > known.stableOffset && offset <= known.endOffset ? known : null;
         }
-        return poll == null || poll.staying.get(slot) ? null : new Departure(-1, null, firstOffset, Long.MAX_VALUE);
+        return poll == null || poll.staying.get(slot) ? null : new Migration(-1, null, firstOffset, Long.MAX_VALUE);
     }
 
     /** Whether the shard owns or imports a slot, and does not migrate it. */
-    public boolean keeps(int slot) {
+    public boolean isStaying(int slot) {
         Poll poll = latest;
         return poll != null && poll.staying.get(slot);
     }
 
     /** Whether the shard owns or imports a slot. */
-    public boolean claims(int slot) {
+    public boolean ownsOrImports(int slot) {
         Poll poll = latest;
         return poll != null && poll.own.ownsOrImports(slot);
     }
 
-    /** The slots that it {@link #keeps}, as a new set. */
-    public BitSet keptSlots() {
+    /** The slots that {@link #isStaying} accepts, as a new set. */
+    public BitSet stayingSlots() {
         Poll poll = latest;
         return poll == null ? new BitSet() : (BitSet) poll.staying.clone();
     }
@@ -170,14 +170,14 @@ public final class SlotHistory {
         out.writeInt(nodes.length);
         out.write(nodes);
         out.writeLong(firstOffset);
-        out.writeInt(departures.size());
-        for (Map.Entry<Integer, Departure> each : departures.entrySet()) {
-            Departure departure = each.getValue();
+        out.writeInt(migrations.size());
+        for (Map.Entry<Integer, Migration> each : migrations.entrySet()) {
+            Migration migration = each.getValue();
             out.writeShort(each.getKey());
-            out.writeLong(departure.stableOffset);
-            out.writeLong(toMillis.applyAsLong(Objects.requireNonNull(departure.stableNanos)));
-            out.writeLong(departure.seenOffset);
-            out.writeLong(departure.endOffset);
+            out.writeLong(migration.stableOffset);
+            out.writeLong(toMillis.applyAsLong(Objects.requireNonNull(migration.stableNanos)));
+            out.writeLong(migration.seenOffset);
+            out.writeLong(migration.endOffset);
         }
     }
 
@@ -193,14 +193,14 @@ public final class SlotHistory {
         latest = Poll.of(position, sentNanos, new String(nodes, StandardCharsets.UTF_8));
         firstOffset = in.readLong();
         for (int left = in.readInt(); left > 0; left--) {
-            departures.put(
+            migrations.put(
                     in.readUnsignedShort(),
-                    new Departure(in.readLong(), toNanos.applyAsLong(in.readLong()), in.readLong(), in.readLong()));
+                    new Migration(in.readLong(), toNanos.applyAsLong(in.readLong()), in.readLong(), in.readLong()));
         }
     }
 
-    /** Forgets the departures of slots that another shard's stream carries by now. */
+    /** Forgets the migrations of slots that another shard's stream carries by now. */
     public void forget(BitSet slots) {
-        slots.stream().forEach(departures::remove);
+        slots.stream().forEach(migrations::remove);
     }
 }

@@ -46,7 +46,7 @@ public final class Spool implements AutoCloseable {
     private final Shared shared;
     private final ExecutorService housekeeping;
     private final FolderLock lock;
-    private final NoteFile pollsFile;
+    private final PollsFile pollsFile;
     private final List<String> recoveryWarnings = new ArrayList<>();
 
     // Guarded by this.
@@ -61,7 +61,7 @@ public final class Spool implements AutoCloseable {
     private Spool(Path folder, SpoolLimits limits, FolderLock lock) {
         this.folder = folder;
         this.lock = lock;
-        this.pollsFile = new NoteFile(folder.resolve("polls"));
+        this.pollsFile = new PollsFile(folder.resolve("polls"));
         this.housekeeping = Executors.newSingleThreadExecutor(task -> {
             Thread thread = new Thread(task, "lockstep-spool");
             thread.setDaemon(true);
@@ -175,7 +175,7 @@ public final class Spool implements AutoCloseable {
     }
 
     /** Holds what the polls of the shard's primary have shown. */
-    public NoteFile pollsFile() {
+    public PollsFile pollsFile() {
         return pollsFile;
     }
 

@@ -48,13 +48,13 @@ class PrimaryPollsTest {
 
     private static void assertShowsTheMoves(PrimaryPolls polls) {
         SlotHistory slots = polls.slots();
-        assertThat(slots.departureAt(0, 300)).isNull();
-        assertThat(slots.departureAt(1, 1)).isEqualTo(new SlotHistory.Departure(-1, null, 100, Long.MAX_VALUE));
-        assertThat(slots.departureAt(2, 200)).isNull();
-        assertThat(slots.departureAt(2, 201))
-                .isEqualTo(new SlotHistory.Departure(200, 390 * MILLI, 300, Long.MAX_VALUE));
-        assertThat(slots.departureAt(3, 300)).isEqualTo(new SlotHistory.Departure(100, 190 * MILLI, 200, 300));
-        assertThat(slots.departureAt(3, 301)).isNull();
+        assertThat(slots.migrationAt(0, 300)).isNull();
+        assertThat(slots.migrationAt(1, 1)).isEqualTo(new SlotHistory.Migration(-1, null, 100, Long.MAX_VALUE));
+        assertThat(slots.migrationAt(2, 200)).isNull();
+        assertThat(slots.migrationAt(2, 201))
+                .isEqualTo(new SlotHistory.Migration(200, 390 * MILLI, 300, Long.MAX_VALUE));
+        assertThat(slots.migrationAt(3, 300)).isEqualTo(new SlotHistory.Migration(100, 190 * MILLI, 200, 300));
+        assertThat(slots.migrationAt(3, 301)).isNull();
         assertThat(polls.timeline().ranBeforeNanos(101)).isBetween(400 * MILLI, 401 * MILLI);
         assertThat(polls.timeline().ranBeforeNanos(301)).isNull();
         assertThat(polls.timeline().positionAfter(400 * MILLI)).isEqualTo(new Position("id", 300));

@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
 /** The step of a promotion that applies the spool directories which the operator has named. Confined to one thread. */
-final class DeadSpools implements AutoCloseable {
+final class SpoolReplayStep implements AutoCloseable {
 
     private static final String WITHOUT_WRITES =
             "to promote the target without the buffered writes, which are then lost";
@@ -25,7 +25,7 @@ final class DeadSpools implements AutoCloseable {
     private boolean hasSpools;
     private long unappliedBytes;
 
-    DeadSpools(List<Path> directories, SpoolReplay replay) {
+    SpoolReplayStep(List<Path> directories, SpoolReplay replay) {
         this.directories = directories;
         this.replay = replay;
     }

@@ -46,7 +46,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Runs the copies of a dead process on its spools, as that process would have during a promotion's drain. Confined to one thread. */
-public final class SpoolDrain implements SpoolReplay {
+public final class PsyncSpoolReplay implements SpoolReplay {
 
     /** A directory has a folder for each copy, which has one for each shard. */
     private static final int SEARCH_DEPTH = 2;
@@ -60,7 +60,7 @@ public final class SpoolDrain implements SpoolReplay {
     private CopyRecord copy = CopyRecord.EMPTY;
 
     /** @param directories each is the spool directory of a process */
-    public SpoolDrain(List<Path> directories, LongSupplier nanoClock, LongSupplier wallClockMillis) {
+    public PsyncSpoolReplay(List<Path> directories, LongSupplier nanoClock, LongSupplier wallClockMillis) {
         this.directories = directories;
         this.nanoClock = nanoClock;
         this.wallClockMillis = wallClockMillis;
@@ -241,7 +241,7 @@ public final class SpoolDrain implements SpoolReplay {
                     slots.and(
                             found == null
                                     ? new BitSet()
-                                    : found.saved.polls().slots().keptSlots());
+                                    : found.saved.polls().slots().stayingSlots());
                 }
                 taken.or(slots);
                 slotsByShard

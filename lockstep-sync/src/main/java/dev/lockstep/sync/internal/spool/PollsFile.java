@@ -16,16 +16,16 @@ import org.slf4j.LoggerFactory;
  * A small file that is overwritten several times a second. A rename would make some file systems flush each version, so it is written in
  * place, behind its length and checksum. Thread-safe.
  */
-public final class NoteFile implements AutoCloseable {
+public final class PollsFile implements AutoCloseable {
 
-    private static final Logger LOG = LoggerFactory.getLogger(NoteFile.class);
+    private static final Logger LOG = LoggerFactory.getLogger(PollsFile.class);
     private static final int HEADER_BYTES = 2 * Integer.BYTES;
 
     private final Path file;
     private @Nullable FileChannel channel;
     private boolean closed;
 
-    NoteFile(Path file) {
+    PollsFile(Path file) {
         this.file = file;
     }
 
