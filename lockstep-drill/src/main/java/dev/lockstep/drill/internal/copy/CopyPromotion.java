@@ -46,14 +46,14 @@ final class CopyPromotion {
     private static final int MAX_LAG_MILLIS = 1_500;
 
     /** What becomes of the copiers when the source is lost. */
-    private enum Fate {
+    private enum CopierFault {
         RUNNING("sync kept running"),
         KILLED("sync was killed, and its spool applied"),
         LOST("sync was lost with its spool");
 
         private final String description;
 
-        Fate(String description) {
+        CopierFault(String description) {
             this.description = description;
         }
     }
@@ -115,7 +115,7 @@ final class CopyPromotion {
         if (random.nextBoolean() || lagging.isEmpty()) {
             lagging.add(target.deployment().primaries());
         }
-        Fate fate = Fate.values()[random.nextInt(Fate.values().length)];
+        CopierFault copierFault = CopierFault.values()[random.nextInt(CopierFault.values().length)];
         int slotsBeforeLoss = random.nextInt(1, SLOTS - SLOTS_PER_ATOMIC_MOVE);
         int slotPauseMillis = isNewShard ? MAX_SLOT_PAUSE_MILLIS_WITH_NEW_SHARD : MAX_SLOT_PAUSE_MILLIS;
         try {
@@ -132,7 +132,7 @@ final class CopyPromotion {
         }
         long lostAtMillis = wallClockMillis.getAsLong();
         deployment.servers().parallelStream().forEach(LocalServer::kill);
-        if (fate == Fate.RUNNING) {
+        if (copierFault == CopierFault.RUNNING) {
             copiers.startFinalRuns();
         } else {
             copiers.all().forEach(copier -> onCopierKilled.accept(copier.kill()));
@@ -143,12 +143,12 @@ final class CopyPromotion {
             thread.interrupt();
             thread.join();
         }
-        String outcome = promote(fate, keys, lostAtMillis);
+        String outcome = promote(copierFault, keys, lostAtMillis);
         return new CopyResult.Struck(
                 CopyFault.RESHARD_AND_PROMOTE,
                 movedSlots.get() + " slots of " + source.side().label(from) + " had moved "
                         + (isAtomic ? "atomically " : "") + "to " + (isNewShard ? "a new shard" : to.name()) + "; "
-                        + fate.description + "; " + outcome,
+                        + copierFault.description + "; " + outcome,
                 phase,
                 startNanos,
                 lostNanos,
@@ -204,9 +204,9 @@ final class CopyPromotion {
     }
 
     /** Returns the outcome in a few words. */
-    private String promote(Fate fate, MovingKeys keys, long lostAtMillis) throws InterruptedException {
+    private String promote(CopierFault copierFault, MovingKeys keys, long lostAtMillis) throws InterruptedException {
         Promotion promotion = Promotion.of(Deployment.parse(target.uri()));
-        for (Path spool : fate == Fate.KILLED ? copiers.spools() : List.<Path>of()) {
+        for (Path spool : copierFault == CopierFault.KILLED ? copiers.spools() : List.<Path>of()) {
             promotion = promotion.spool(spool);
         }
         List<String> errors = new ArrayList<>();

@@ -5,7 +5,6 @@ import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.SlotMigrationEvent;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
@@ -46,7 +45,7 @@ final class ImportLog {
     }
 
     /** Starts at the record's offset, unless this log has followed the same stream beyond that. Only the shard's own copy calls it. */
-    void open(Generation next, ShardRecord record) throws IOException, InterruptedException {
+    void open(Generation next, ShardRecord record, int startDatabase) throws IOException, InterruptedException {
         synchronized (this) {
             if (generation == next && offset >= record.offset()) {
                 return;
@@ -61,9 +60,6 @@ final class ImportLog {
             new SnapshotInspector(snapshot)
                     .forEachWithExpiry((key, expiry) -> imports.values().forEach(keys -> keys.add(key)));
         }
-        int startDatabase = snapshot == null
-                ? record.database()
-                : RdbSplitter.factsOf(snapshot).streamDatabase();
         synchronized (this) {
             reset(next);
             running.putAll(imports);

@@ -118,7 +118,7 @@ final class MovedKeyFilter {
                     case MOVED -> kept.add(key);
                     case SUSPECT -> {
                         kept.add(key);
-                        suspect(key);
+                        suspectKeys.addSourceKey(key);
                     }
                     case UNDECIDED -> {
                         return null;
@@ -248,13 +248,6 @@ final class MovedKeyFilter {
             incomingByShard.put(shard, incoming);
         }
         return incoming;
-    }
-
-    private void suspect(DatabaseKey key) {
-        KeySelection selection = session.context().selection();
-        if (selection.selectsSourceKey(key)) {
-            suspectKeys.add(selection.toTargetKey(key));
-        }
     }
 
     /** Returns the keys that were removed from a unit, under their target names. */

@@ -30,6 +30,7 @@ import java.time.Instant;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -82,8 +83,8 @@ final class ShardCopy extends CopyThread {
     private volatile Message stallReason = Message.EMPTY;
     private volatile boolean hasFollowedStream;
 
-    /** What a promotion's drain has left of the spool; -1 until it is drained. */
-    private volatile long bytesAfterDrain = -1;
+    /** What a promotion's drain has left of the spool; empty until it is drained. */
+    private volatile OptionalLong bytesAfterDrain = OptionalLong.empty();
 
     private final StreamFollower.Owner followerOwner = new StreamFollower.Owner() {
         @Override
@@ -102,7 +103,7 @@ final class ShardCopy extends CopyThread {
         }
 
         @Override
-        public void setDrained(long remainingBytes) {
+        public void setDrained(OptionalLong remainingBytes) {
             bytesAfterDrain = remainingBytes;
         }
 
@@ -204,11 +205,11 @@ final class ShardCopy extends CopyThread {
         if (generation == null || isLeftOut) {
             return new SourceCopier.Backlog(isLeftOut, false, 0, 0);
         }
-        long remainingBytes = bytesAfterDrain;
-        boolean drained = remainingBytes >= 0 && receiver.isSuspended();
+        OptionalLong remainingBytes = bytesAfterDrain;
+        boolean drained = remainingBytes.isPresent() && receiver.isSuspended();
         long endOffset = generation.endOffset();
         long bytes = drained
-                ? remainingBytes
+                ? remainingBytes.getAsLong()
                 : progress.unappliedBytes(generation.origin().offset(), endOffset);
         return new SourceCopier.Backlog(drained, progress.isAdvancing(), bytes, endOffset);
     }
@@ -302,7 +303,7 @@ final class ShardCopy extends CopyThread {
             throw CopySession.unusableSpool(shard, e);
         } finally {
             forbidInterrupt();
-            bytesAfterDrain = -1;
+            bytesAfterDrain = OptionalLong.empty();
             if (coverage != null) {
                 // Until the next session, other shards must assume that the applied offset is unknown (-1), and that
                 // this shard's keys may have postponed expiry times (true).

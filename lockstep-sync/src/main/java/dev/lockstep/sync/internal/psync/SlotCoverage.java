@@ -282,12 +282,12 @@ final class SlotCoverage {
     /** Makes a shard the holder of these slots, and records them as transferred at their previous holders. */
     synchronized void transfer(BitSet slots, int toShard) {
         states.values().forEach(state -> {
-            PrimaryPolls polls = state.views.polls();
-            if (polls != null && state.slots.intersects(slots)) {
-                polls.slots().forget(slots);
-            }
             if (state.slots.intersects(slots)) {
                 state.lastTransferOffset = Math.max(state.lastTransferOffset, state.appliedOffset);
+                PrimaryPolls polls = state.views.polls();
+                if (polls != null) {
+                    polls.slots().forget(slots);
+                }
             }
             state.transferredSlots.or(state.slots);
             BitSet keptSlots = (BitSet) state.slots.clone();

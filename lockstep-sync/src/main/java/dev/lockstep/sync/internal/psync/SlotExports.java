@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.psync;
 
 import dev.lockstep.sync.internal.command.CommandStream;
-import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.failure.SlotsMovedException;
@@ -28,7 +27,6 @@ final class SlotExports {
      * has imported and not deleted existed at the handoff, so the cleanup has begun by that key. If only a sample of the imported keys is
      * known, the keys before the first match become suspect. They are few, since import and cleanup go through the slots in order. */
 
-    private static final long MIN_QUERY_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(25);
     private static final long TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(30);
     private static final long POLL_MILLIS = 10;
     private static final long SOURCE_RETRY_MILLIS = 200;
@@ -40,7 +38,6 @@ final class SlotExports {
     private final SuspectKeys suspectKeys;
     private final SlotTakeover.TakeoverCallbacks callbacks;
 
-    private long nextQueryNanos;
     private @Nullable Ownership ownership;
 
     /** The shard's slots at one time, and what has been found out since about those that it has given away. */
@@ -80,7 +77,6 @@ final class SlotExports {
         this.nodes = nodes;
         this.suspectKeys = suspectKeys;
         this.callbacks = callbacks;
-        this.nextQueryNanos = session.context().nowNanos();
     }
 
     /** Whether a unit of a Valkey shard deletes a key that may only have moved. Units must come in stream order. */
@@ -110,9 +106,8 @@ final class SlotExports {
             current.keptSlots.or(imported.slots());
             return true;
         }
-        KeySelection selection = session.context().selection();
-        if (!imported.isComplete() && selection.selectsSourceKey(key)) {
-            suspectKeys.add(selection.toTargetKey(key));
+        if (!imported.isComplete()) {
+            suspectKeys.addSourceKey(key);
         }
         return !imported.isComplete();
     }
@@ -155,8 +150,6 @@ final class SlotExports {
 
     private Ownership ownershipAfter(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
         if (ownership == null || unit.endOffset() > ownership.validUntilOffset) {
-            TimeUnit.NANOSECONDS.sleep(nextQueryNanos - session.context().nowNanos());
-            nextQueryNanos = session.context().nowNanos() + MIN_QUERY_INTERVAL_NANOS;
             long receivedOffset = generation.endOffset();
             ownership = new Ownership(viewOf(session.shardNumber()), receivedOffset);
         }

@@ -140,10 +140,11 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
 
     void setGeneration(Generation generation) throws IOException, InterruptedException {
         this.generation = generation;
-        coverage.importLog(session.shardNumber()).open(generation, recordWriter.record());
+        IncomingKeys.Start start = resumePoint(null);
+        coverage.importLog(session.shardNumber()).open(generation, recordWriter.record(), start.database());
         boolean isNewShard = recordWriter.phase() == ShardRecord.Phase.COPY
                 && session.slots().get().isEmpty();
-        coverage.setResumePoint(session.shardNumber(), isNewShard ? null : resumePoint(null));
+        coverage.setResumePoint(session.shardNumber(), isNewShard ? null : start);
     }
 
     /** Lets the other shards' copies read this shard's spool from the offset in its record. */

@@ -16,6 +16,7 @@ import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Message;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -50,10 +51,10 @@ final class StreamFollower {
         /**
          * Called repeatedly.
          *
-         * @param remainingBytes what cannot be applied without the source, once reception is suspended and all else is applied and
-         *     recorded; otherwise -1
+         * @param remainingBytes what cannot be applied without the source; empty until reception is suspended, and all else is applied
+         *     and recorded
          */
-        void setDrained(long remainingBytes);
+        void setDrained(OptionalLong remainingBytes);
     }
 
     private final CopySession session;
@@ -290,11 +291,12 @@ final class StreamFollower {
                 writeSyncedAt(suspectKeys.consistentOffset()); // an idle source moves its offset only every 10 s
             }
             // The spool may also end with a part of a command, which does not count.
-            owner.setDrained(!isDrained ? -1 : applier.needsSource() ? backlogBytes : 0);
+            owner.setDrained(
+                    isDrained ? OptionalLong.of(applier.needsSource() ? backlogBytes : 0) : OptionalLong.empty());
         }
         if (isDrained) {
             writeSyncedAt(suspectKeys.consistentOffset()); // another shard may have finished since
-            metadata.readSyncedTime(); // waits for that write
+            metadata.awaitWrites();
         }
     }
 

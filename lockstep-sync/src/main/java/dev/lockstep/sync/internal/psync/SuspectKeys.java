@@ -134,6 +134,13 @@ final class SuspectKeys {
         return fields.get(key);
     }
 
+    /** As {@link #add}, for a key under its name in the source. */
+    void addSourceKey(DatabaseKey key) {
+        if (selection.selectsSourceKey(key)) {
+            add(selection.toTargetKey(key));
+        }
+    }
+
     /**
      * Makes the whole key suspect.
      *

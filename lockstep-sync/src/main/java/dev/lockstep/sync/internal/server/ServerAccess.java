@@ -20,7 +20,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,26 +43,33 @@ public final class ServerAccess implements AutoCloseable {
         T run(ServerConnection server) throws RetryLaterException, InterruptedException;
     }
 
+    private sealed interface State {
+        Topology topology();
+    }
+
+    private record Watched(TopologyWatcher watcher) implements State {
+        @Override
+        public Topology topology() {
+            return watcher.current();
+        }
+    }
+
+    private record Lost(Topology topology) implements State {}
+
     private final Deployment deployment;
-
-    /** Null if the deployment is lost. */
-    private final @Nullable TopologyWatcher watcher;
-
-    private final Supplier<Topology> topology;
+    private final State state;
     private final DeadPrimaryDisconnector disconnector;
     private final EventLoops loops;
     private final Runnable closer;
 
     private ServerAccess(
             Deployment deployment,
-            @Nullable TopologyWatcher watcher,
-            Supplier<Topology> topology,
+            State state,
             DeadPrimaryDisconnector disconnector,
             EventLoops loops,
             Runnable closer) {
         this.deployment = deployment;
-        this.watcher = watcher;
-        this.topology = topology;
+        this.state = state;
         this.disconnector = disconnector;
         this.loops = loops;
         this.closer = closer;
@@ -89,7 +95,7 @@ public final class ServerAccess implements AutoCloseable {
         }
         DeadPrimaryDisconnector disconnector = new DeadPrimaryDisconnector();
         watcher.addListener(disconnector);
-        return onNewLoops(deployment, watcher, watcher::current, disconnector, threadName, watcher::close);
+        return onNewLoops(deployment, new Watched(watcher), disconnector, threadName, watcher::close);
     }
 
     /**
@@ -106,8 +112,12 @@ public final class ServerAccess implements AutoCloseable {
             Node lost = new Node(deployment.seeds().get(0), null, null, false, "lost", version, false);
             shards.add(new Shard(name, List.of(), 0, null, List.of(lost)));
         });
-        Topology topology = new Topology(0, shards);
-        return onNewLoops(deployment, null, () -> topology, new DeadPrimaryDisconnector(), "lockstep-source", () -> {});
+        return onNewLoops(
+                deployment,
+                new Lost(new Topology(0, shards)),
+                new DeadPrimaryDisconnector(),
+                "lockstep-source",
+                () -> {});
     }
 
     /**
@@ -115,19 +125,18 @@ public final class ServerAccess implements AutoCloseable {
      * it.
      */
     public ServerAccess withOwnLoops(String threadName) {
-        return onNewLoops(deployment, watcher, topology, disconnector, threadName, () -> {});
+        return onNewLoops(deployment, state, disconnector, threadName, () -> {});
     }
 
     private static ServerAccess onNewLoops(
             Deployment deployment,
-            @Nullable TopologyWatcher watcher,
-            Supplier<Topology> topology,
+            State state,
             DeadPrimaryDisconnector disconnector,
             String threadName,
             Runnable alsoClose) {
         EventLoops loops = new EventLoops(
                 threadName, Math.min(MAX_LOOPS, Runtime.getRuntime().availableProcessors()));
-        return new ServerAccess(deployment, watcher, topology, disconnector, loops, () -> {
+        return new ServerAccess(deployment, state, disconnector, loops, () -> {
             loops.close();
             alsoClose.run();
         });
@@ -135,7 +144,7 @@ public final class ServerAccess implements AutoCloseable {
 
     /** Returns a view that uses the credentials, TLS settings and timeouts of {@code other}. It works until this instance is closed. */
     public ServerAccess withLoginOf(Deployment other) {
-        return new ServerAccess(other, watcher, topology, disconnector, loops, () -> {});
+        return new ServerAccess(other, state, disconnector, loops, () -> {});
     }
 
     public Deployment deployment() {
@@ -148,7 +157,7 @@ public final class ServerAccess implements AutoCloseable {
     }
 
     public Topology topology() {
-        return topology.get();
+        return state.topology();
     }
 
     /** The shards as they are now. Some may have no slots yet. */
@@ -189,13 +198,14 @@ public final class ServerAccess implements AutoCloseable {
 
     /** Whether a server of another deployment answers at this address. */
     public boolean isStray(NodeAddress address) {
-        return watcher != null && watcher.strayAddresses().contains(address);
+        return state instanceof Watched watched
+                && watched.watcher.strayAddresses().contains(address);
     }
 
     /** Makes the topology check a node again. */
     public void suspect(NodeAddress node, String reason) {
-        if (watcher != null) {
-            watcher.suspect(node, reason);
+        if (state instanceof Watched watched) {
+            watched.watcher.suspect(node, reason);
         }
     }
 

@@ -102,6 +102,7 @@ public final class CopyContext {
         this.nanoClock = holder.nanoClock;
         this.wallClockMillis = holder.wallClockMillis;
         this.facts = holder.facts;
+        this.backlenForm = holder.backlenForm;
     }
 
     /** A context that does one member's work under this context's lease of the whole copy, which must have been acquired. */

@@ -79,6 +79,11 @@ public final class CopyMetadata {
         connection.send(RespCommand.of("HSET", key, fieldName(field), text));
     }
 
+    /** Waits until the target has executed every {@link #writeAsync}. */
+    public void awaitWrites() throws RetryLaterException, InterruptedException {
+        read(Field.SYNCED); // replies come in order
+    }
+
     public void remove(Field field) throws RetryLaterException, InterruptedException {
         connection.call("HDEL", key, fieldName(field));
     }
