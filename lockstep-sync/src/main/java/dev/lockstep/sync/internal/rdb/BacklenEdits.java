@@ -64,12 +64,18 @@ final class BacklenEdits {
         long growth = 0;
         window.skip(HEADER_BYTES);
         for (long start = HEADER_BYTES; start < content.length() - 1; start = window.position()) {
-            long entryBytes = readEntryBytes(window);
-            if (entryBytes < 0 || start + entryBytes >= content.length() - 1) {
+            int first = window.readUnsignedByte();
+            long lengthField = 0;
+            for (int i = 0; i < ListpackEntry.lengthFieldBytes(first); i++) {
+                lengthField |= (long) window.readUnsignedByte() << (8 * i);
+            }
+            long contentBytes = ListpackEntry.contentBytes(first, lengthField);
+            long from = window.position() + contentBytes;
+            if (contentBytes < 0 || from >= content.length() - 1) {
                 throw malformed(content);
             }
-            long from = start + entryBytes;
-            window.skip(from - window.position());
+            window.skip(contentBytes);
+            long entryBytes = from - start;
             int storedBytes = BacklenForm.storedBytes(entryBytes, window.readUnsignedByte());
             window.skip(storedBytes - 1);
             if (BacklenForm.isAmbiguous(entryBytes)) {
@@ -93,24 +99,6 @@ final class BacklenEdits {
                 Edit.apply(changes, content.open(), content.length(), out);
             }));
         }
-    }
-
-    /** Reads an entry's header, and returns its length without the backlen; -1 if it is invalid. {@link PackedCursor} has the layout. */
-    private static long readEntryBytes(RdbWindow window) throws IOException, InterruptedException {
-        int first = window.readUnsignedByte();
-        return switch (first >>> 4) {
-            case 0x8, 0x9, 0xa, 0xb -> 1 + (first & 0x3f);
-            case 0xc, 0xd -> 2;
-            case 0xe -> 2 + (first & 0x0f) * 256L + window.readUnsignedByte();
-            case 0xf ->
-                switch (first) {
-                    case 0xf0 -> 5 + Integer.toUnsignedLong(window.readIntLE());
-                    case 0xf1, 0xf2, 0xf3 -> 2 + (first & 0x0f);
-                    case 0xf4 -> 9;
-                    default -> -1;
-                };
-            default -> 1;
-        };
     }
 
     private static RdbDamageException malformed(DecodedString content) {

@@ -68,13 +68,17 @@ abstract class PackedCursor {
         position += (int) bytes;
     }
 
-    final long readSignedLittleEndian(int bytes) {
+    final long readLittleEndian(int bytes) {
         long number = 0;
         for (int shift = 0; shift < 8 * bytes; shift += 8) {
             number |= (long) readUnsignedByte() << shift;
         }
+        return number;
+    }
+
+    final long readSignedLittleEndian(int bytes) {
         int unused = 64 - 8 * bytes;
-        return number << unused >> unused;
+        return readLittleEndian(bytes) << unused >> unused;
     }
 
     final byte[] readBytes(long length) {
@@ -110,28 +114,17 @@ abstract class PackedCursor {
             return entry;
         }
 
-        /**
-         * Decodes an entry by its first byte. In order: a 7-bit integer, a string with a 6-bit length, a signed 13-bit integer, a string
-         * with a 12-bit length, and then a string with a 32-bit length and wider integers.
-         */
+        /** Decodes a {@link ListpackEntry} up to its backlen. */
         private byte[] entry(int first) {
-            if (first < 0x80) {
+            long bytes = ListpackEntry.contentBytes(first, readLittleEndian(ListpackEntry.lengthFieldBytes(first)));
+            if (bytes < 0) {
+                throw corruption();
+            } else if (first < 0x80) {
                 return toDecimal(first);
-            } else if (first < 0xc0) {
-                return readBytes(first & 0x3f);
-            } else if (first < 0xe0) {
+            } else if (first >= 0xc0 && first < 0xe0) {
                 return toDecimal(((first & 0x1f) * 256 + readUnsignedByte()) << 19 >> 19);
-            } else if (first < 0xf0) {
-                return readBytes((first & 0x0f) * 256L + readUnsignedByte());
             }
-            return switch (first) {
-                case 0xf0 -> readBytes(readSignedLittleEndian(4));
-                case 0xf1 -> toDecimal(readSignedLittleEndian(2));
-                case 0xf2 -> toDecimal(readSignedLittleEndian(3));
-                case 0xf3 -> toDecimal(readSignedLittleEndian(4));
-                case 0xf4 -> toDecimal(readSignedLittleEndian(8));
-                default -> throw corruption();
-            };
+            return first > 0xf0 ? toDecimal(readSignedLittleEndian((int) bytes)) : readBytes(bytes);
         }
     }
 
