@@ -272,13 +272,10 @@ public final class SnapshotCopier {
 
     private boolean isSelected() {
         RdbString key = splitter.key();
-        String problem = splitter.keyLimitProblem();
-        if (problem != null) {
-            if (selection.maySelectSourceKeyWithPrefix(splitter.db(), key.copy())) {
-                throw new OperatorNeededException(problem + ", or leave the key out with --exclude 'PREFIX*'");
-            }
+        if (splitter.isKeyTruncated() && !selection.maySelectSourceKeyWithPrefix(splitter.db(), key.copy())) {
             return false;
         }
+        splitter.requireWholeKey(", or leave the key out with --exclude 'PREFIX*'");
         return selection.isAll()
                 || selection.selectsSourceKey(DatabaseKey.of(splitter.db(), SnapshotInspector.copyBytes(key)));
     }

@@ -133,10 +133,7 @@ public final class AofFolderWriter {
             CommandOutput out = new CommandOutput(channel);
             RdbSplitter snapshot = new RdbSplitter(shard.files().get(0).snapshot());
             for (RdbSplitter.Item item = snapshot.next(); item != RdbSplitter.Item.END; item = snapshot.next()) {
-                String problem = snapshot.keyLimitProblem();
-                if (problem != null) {
-                    throw new OperatorNeededException(problem);
-                }
+                snapshot.requireWholeKey("");
                 if (item == RdbSplitter.Item.KEY && dropped.dropsSnapshotKey(snapshot.key())) {
                     out.write(
                             snapshot.db(),

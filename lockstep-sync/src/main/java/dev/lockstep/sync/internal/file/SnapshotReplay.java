@@ -5,7 +5,6 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import dev.lockstep.sync.internal.command.ReplicationUnit;
 import dev.lockstep.sync.internal.command.RespCommand;
 import dev.lockstep.sync.internal.command.UnitSource;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.rdb.LibraryPayload;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
@@ -73,10 +72,7 @@ final class SnapshotReplay implements UnitSource {
     }
 
     private RespCommand restore() throws IOException, InterruptedException, RetryLaterException {
-        String problem = splitter.keyLimitProblem();
-        if (problem != null) {
-            throw new OperatorNeededException(problem);
-        }
+        splitter.requireWholeKey("");
         long expireAtMillis = splitter.expireAtMillis() < 0 ? 0 : Math.max(1, splitter.expireAtMillis());
         return RespCommand.of(
                 ascii("RESTORE"),

@@ -349,23 +349,31 @@ public final class RdbSplitter {
         return db;
     }
 
-    /** The current key, or the last one before a function library. Only its beginning, if there is a {@link #keyLimitProblem}. */
+    /** The current key, or the last one before a function library. Only its beginning, if it {@link #isKeyTruncated}. */
     public RdbString key() {
         return key;
     }
 
-    /** Says that the current key's name is too long for this process, and what to do; null if it is not. */
-    public @Nullable String keyLimitProblem() {
-        if (keyBytes <= MAX_KEY_BYTES) {
-            return null;
+    /** Whether the current key's name is too long for this process. */
+    public boolean isKeyTruncated() {
+        return keyBytes > MAX_KEY_BYTES;
+    }
+
+    /**
+     * @param otherAdvice continues the message's advice to increase the heap; may be empty
+     * @throws OperatorNeededException if the current key {@link #isKeyTruncated}
+     */
+    public void requireWholeKey(String otherAdvice) {
+        if (!isKeyTruncated()) {
+            return;
         }
-        return "The key that begins with '" + KeyText.abbreviatePrefix(key.copy())
+        throw new OperatorNeededException("The key that begins with '" + KeyText.abbreviatePrefix(key.copy())
                 + "' (database " + db
                 + ") has a name of " + keyBytes
                 + " bytes. Lockstep's limit is an eighth of its Java heap, and at most 1 GB; now "
                 + MAX_KEY_BYTES + " bytes. Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx"
                 + (((HEAP_BYTES_PER_KEY_BYTE + 1) * keyBytes) >> 20)
-                + "m";
+                + "m" + otherAdvice);
     }
 
     /** When the key expires, in milliseconds since 1970; -1 if it does not. */
