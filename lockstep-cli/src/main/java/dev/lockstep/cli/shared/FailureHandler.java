@@ -6,7 +6,6 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.SwitchoverException;
 import dev.lockstep.topology.TopologyException;
-import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.OutOfMemory;
 import dev.lockstep.topology.internal.Spelling;
 import java.io.PrintWriter;
@@ -212,7 +211,7 @@ public final class FailureHandler
                 || failure instanceof UncheckedIOException) {
             return String.valueOf(failure.getMessage());
         }
-        OutOfMemoryError outOfMemory = Causes.find(failure, OutOfMemoryError.class);
+        OutOfMemoryError outOfMemory = OutOfMemory.find(failure);
         if (outOfMemory != null) {
             return OutOfMemory.describe(outOfMemory).toString();
         }

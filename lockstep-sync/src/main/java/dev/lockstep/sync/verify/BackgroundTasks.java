@@ -1,7 +1,6 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.OutOfMemory;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -43,7 +42,7 @@ final class BackgroundTasks {
     }
 
     static RuntimeException wrapFailure(@Nullable Throwable cause) {
-        OutOfMemoryError outOfMemory = Causes.find(cause, OutOfMemoryError.class);
+        OutOfMemoryError outOfMemory = OutOfMemory.find(cause);
         if (outOfMemory != null) {
             return SyncException.of(OutOfMemory.describe(outOfMemory), outOfMemory);
         }

@@ -13,6 +13,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.OutOfMemory;
 import dev.lockstep.topology.internal.ServerVersion;
 import io.lettuce.core.RedisException;
 import io.netty.buffer.ByteBuf;
@@ -339,8 +340,8 @@ final class ReadConnection implements AutoCloseable {
             }
             if (closeReason != null) {
                 close();
-                if (link.error() instanceof OutOfMemoryError error) { // a retry would get the same reply
-                    throw BackgroundTasks.wrapFailure(error);
+                if (OutOfMemory.find(link.error()) != null) { // a retry would get the same reply
+                    throw BackgroundTasks.wrapFailure(link.error());
                 }
                 throw new RedisException("the connection to " + address + " was lost: " + closeReason);
             }

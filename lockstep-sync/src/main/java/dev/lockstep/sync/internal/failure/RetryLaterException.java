@@ -77,7 +77,7 @@ public final class RetryLaterException extends Exception implements Message.Carr
      * @throws OperatorNeededException if this process ran out of memory, since the same reply would not fit at the next attempt either
      */
     public static RetryLaterException of(ExecutionException failure) {
-        OutOfMemoryError outOfMemory = Causes.find(failure, OutOfMemoryError.class);
+        OutOfMemoryError outOfMemory = OutOfMemory.find(failure);
         if (outOfMemory != null) {
             throw new OperatorNeededException(OutOfMemory.describe(outOfMemory), outOfMemory);
         }

@@ -17,6 +17,7 @@ import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.topology.internal.OutOfMemory;
 import java.io.IOException;
 import java.util.EnumSet;
 import java.util.HashMap;
@@ -68,7 +69,7 @@ final class OfflineCheck {
                 });
             }
         } catch (OperatorNeededException | RetryLaterException e) {
-            if (e instanceof OperatorNeededException failure && e.getCause() instanceof OutOfMemoryError) {
+            if (e instanceof OperatorNeededException failure && OutOfMemory.find(e) != null) {
                 throw failure; // the check could not be made
             }
             return String.valueOf(e.getMessage());

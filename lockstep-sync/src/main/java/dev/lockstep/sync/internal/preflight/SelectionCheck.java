@@ -16,6 +16,7 @@ import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Keyspace;
+import dev.lockstep.topology.internal.OutOfMemory;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -49,7 +50,7 @@ public final class SelectionCheck {
             } catch (ErrorReplyException e) {
                 return unchecked(options, e.error(), "Grant the source's user +scan");
             } catch (OperatorNeededException e) {
-                if (!(e.getCause() instanceof OutOfMemoryError)) {
+                if (OutOfMemory.find(e) == null) {
                     throw e;
                 }
                 // The patterns may be there to leave out that very key.

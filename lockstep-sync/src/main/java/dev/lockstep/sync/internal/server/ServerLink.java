@@ -84,7 +84,7 @@ public final class ServerLink {
 
     /** Encrypting a write takes memory. Netty tells only the write's listeners if there is none. */
     private final ChannelFutureListener writeListener = write -> {
-        if (!write.isSuccess() && Causes.find(write.cause(), OutOfMemoryError.class) != null) {
+        if (!write.isSuccess() && OutOfMemory.find(write.cause()) != null) {
             abort(write.cause());
         }
     };
@@ -426,10 +426,8 @@ public final class ServerLink {
         if (closeReason == null) {
             error = Causes.find(cause, Error.class);
         }
-        abort(
-                error instanceof OutOfMemoryError outOfMemory
-                        ? OutOfMemory.describe(outOfMemory)
-                        : RetryLaterException.causesMessage(cause));
+        OutOfMemoryError outOfMemory = OutOfMemory.find(error);
+        abort(outOfMemory != null ? OutOfMemory.describe(outOfMemory) : RetryLaterException.causesMessage(cause));
     }
 
     private void onChannelClosed() {
