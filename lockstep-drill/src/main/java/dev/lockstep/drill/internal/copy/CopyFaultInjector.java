@@ -317,7 +317,7 @@ final class CopyFaultInjector {
         return "paused " + side.label(node) + " for " + Formats.duration(planned.duration());
     }
 
-    /** Up to {@link #SLOTS_PER_MOVE} successive slots of the primary, from a pseudo-random start. */
+    /** Up to {@code count} successive slots of the primary, from a start that the selector determines. */
     static List<Integer> slotRange(LocalServer primary, int selector, int count) {
         int[] ports = SlotOwners.ownerPorts(primary);
         List<Integer> owned = IntStream.range(0, ports.length)

@@ -125,21 +125,25 @@ final class KeyspaceReader {
             side.deployment()
                     .primaries()
                     .forEach(primary -> databases(primary).forEach(database -> {
-                        RedisURI uri = RedisURI.builder()
-                                .withHost(primary.host())
-                                .withPort(primary.directPort())
-                                .withPassword(CopySide.PASSWORD.toCharArray())
-                                .withDatabase(database)
-                                .withTimeout(TIMEOUT)
-                                .build();
-                        try (StatefulRedisConnection<String, String> connection =
-                                client.connect(StringCodec.UTF8, uri)) {
+                        try (StatefulRedisConnection<String, String> connection = connect(client, primary, database)) {
                             task.read(connection, primary.port(), database == 0 ? "" : "db" + database + " ");
                         }
                     }));
         } finally {
             client.shutdown(Duration.ZERO, Duration.ofSeconds(1));
         }
+    }
+
+    /** Bypasses any injected network faults. The client's shutdown closes the connection. */
+    static StatefulRedisConnection<String, String> connect(RedisClient client, LocalServer server, int database) {
+        RedisURI uri = RedisURI.builder()
+                .withHost(server.host())
+                .withPort(server.directPort())
+                .withPassword(CopySide.PASSWORD.toCharArray())
+                .withDatabase(database)
+                .withTimeout(TIMEOUT)
+                .build();
+        return client.connect(StringCodec.UTF8, uri);
     }
 
     private static <T> T await(CompletionStage<T> reply) {

@@ -6,9 +6,11 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.PromotionResult;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
+import io.lettuce.core.RedisClient;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.sync.RedisCommands;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -21,12 +23,11 @@ import java.util.TreeMap;
 import java.util.concurrent.ConcurrentSkipListSet;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
-import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * The keys in the slots that a copy drill moves before it promotes the target, and every value that each has had. Half of them are never
+ * The keys in the slots that a copy drill moves before it promotes the target, and every value that each has had. Most of them are never
  * written again. The others are lists that grow, and are deleted and created again.
  */
 final class MovingKeys {
@@ -140,8 +141,24 @@ final class MovingKeys {
 
     /** Each key must have the value that it had at the reported time of its slot, or a later one. */
     CopyResult.Judged check(CopySide target, PromotionResult promotion) {
-        Map<Integer, LocalServer> owners =
-                slots.stream().collect(Collectors.toMap(slot -> slot, slot -> ownerOf(target, slot)));
+        RedisClient client = RedisClient.create();
+        try {
+            Map<LocalServer, RedisCommands<String, String>> connections = new HashMap<>();
+            Map<Integer, RedisCommands<String, String>> owners = new HashMap<>();
+            for (int slot : slots) {
+                owners.put(
+                        slot,
+                        connections.computeIfAbsent(
+                                ownerOf(target, slot),
+                                node -> KeyspaceReader.connect(client, node, 0).sync()));
+            }
+            return check(owners, promotion);
+        } finally {
+            client.shutdown(Duration.ZERO, Duration.ofSeconds(1));
+        }
+    }
+
+    private CopyResult.Judged check(Map<Integer, RedisCommands<String, String>> owners, PromotionResult promotion) {
         List<String> wrong = new ArrayList<>();
         versionsByKey.forEach((key, versions) -> {
             int slot = slotOf(key);
@@ -150,7 +167,7 @@ final class MovingKeys {
             while (first + 1 < versions.size() && versions.get(first + 1).acknowledgedMillis() < promisedMillis) {
                 first++;
             }
-            Object found = Objects.requireNonNull(owners.get(slot)).command("LRANGE", key, "0", "-1");
+            List<String> found = Objects.requireNonNull(owners.get(slot)).lrange(key, 0, -1);
             if (versions.stream()
                     .skip(first)
                     .noneMatch(version -> version.elements().equals(found))) {
