@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.verify.Verify;
+import dev.lockstep.sync.verify.VerifyResult;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -166,6 +168,34 @@ class KeyRepairIT {
                         .untilAsserted(() -> assertThat(
                                         target.primary().command("SCARD", MetadataKeys.UNNAMED.suspectKeysKey()))
                                 .isEqualTo(1L));
+            }
+        }
+    }
+
+    /** The two forms differ if {@code -Dlockstep.other-server-bin=FILE} makes the target a Redis 8.8 or a Valkey 9.1. */
+    @Test
+    void aRepairedListpackHasTheBacklenFormOfTheTarget() throws InterruptedException {
+        String other = System.getProperty("lockstep.other-server-bin", "");
+        LocalRedis plan = LocalRedis.standalone();
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = (other.isBlank() ? plan : plan.serverBin(Path.of(other))).start()) {
+            source.primary().command("XADD", "stream", "1-1", "field", "x".repeat(16_378));
+            source.primary().command("XADD", "stream", "2-1", "field", "last");
+            try (Sync sync = start(source, target)) {
+                target.primary().command("DEL", "stream");
+                source.primary().command("PEXPIRE", "stream", "600000");
+                Awaitility.await().atMost(BOUND).until(() -> Copies.count(target, "stream") == 1);
+
+                // Only a backward read uses the content of the backlens.
+                assertThat(target.primary().command("XREVRANGE", "stream", "+", "-"))
+                        .isEqualTo(source.primary().command("XREVRANGE", "stream", "+", "-"));
+                // Unlike checkMended, verify compares streams across releases, whose XINFO replies differ.
+                assertThat(Verify.between(Copying.patient(source), Copying.patient(target))
+                                .run()
+                                .verdict())
+                        .isEqualTo(VerifyResult.Verdict.EQUAL);
+                assertThat(Copies.fullCopies(List.of(source.primary()))).isEqualTo("sync_full:1");
+                Copies.awaitInStep(sync, BOUND);
             }
         }
     }
