@@ -91,8 +91,9 @@ record VerifyFacts(
         if (verdict.equals(VerifyResult.Verdict.UNSETTLED.name()) && unsettled > 0) {
             output.line("");
             output.line(
-                    "A key that keeps changing can be proven neither equal nor different. Raise --patience, or leave such keys"
-                            + " out with --exclude. A cut-over compares them while writes are paused.");
+                    "A key that keeps changing can be proven neither equal nor different. It is found equal if it rests within"
+                            + " --patience, and different if it rests for a fifth of that. Change --patience to suit its"
+                            + " pauses, or leave it out with --exclude. A cut-over compares such keys while writes are paused.");
         }
         if (!functions.isEmpty()) {
             output.line("");
