@@ -71,10 +71,13 @@ final class StallDetector {
         if (!stream.isStreaming()) {
             return Message.EMPTY; // the replication connection reports its own problem
         }
+        // During a resharding the shards wait for each other, however few the writes are.
+        if (!stream.slotsSettled()
+                && (stream.isKeepingUp() || stream.lagMillis() <= LiveDecision.maxLiveLagMillis(stream.latencies()))) {
+            return Message.of("sync.lag.slots-migrating");
+        }
         if (stream.isKeepingUp()) {
-            return stream.slotsSettled()
-                    ? Message.of("sync.lag.stream-behind")
-                    : Message.of("sync.lag.slots-migrating");
+            return Message.of("sync.lag.stream-behind");
         }
         if (state.backlogBytes() < lastBacklogBytes) {
             return Message.EMPTY;

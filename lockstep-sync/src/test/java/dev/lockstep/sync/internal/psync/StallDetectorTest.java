@@ -32,6 +32,7 @@ class StallDetectorTest {
         "10, DELAYING,  false, true,  2000, 0, the source receives writes faster",
         "10, DELAYING,  false, true,  2000, 6, cross-slot",
         "10, DELAYING,  true,  false, 0,    0, waiting for a slot migration on the source shard",
+        "10, DELAYING,  false, false, 2000, 0, waiting for a slot migration on the source shard",
         "10, DELAYING,  true,  true,  0,    0, behind the source primary",
         "59, RESTORING, true,  true,  0,    0, ''",
         "60, RESTORING, true,  true,  0,    0, scanning the target",
