@@ -454,7 +454,10 @@ class PromotionIT {
             PromotionResult result = run(Promotion.of(at(target)));
 
             assertThat(result.isPromoted()).isTrue();
-            assertThat(result.warnings()).singleElement().asString().contains("import-mode");
+            assertThat(result.warnings())
+                    .satisfiesExactly(
+                            warning -> assertThat(warning).contains("import-mode"),
+                            warning -> assertThat(warning).contains("--spool"));
         }
     }
 
@@ -561,7 +564,10 @@ class PromotionIT {
 
                 PromotionResult result = run(Promotion.of(at(target)).copyName("shop"));
                 Instant time = Objects.requireNonNull(result.promotedAt());
-                assertThat(result.warnings()).singleElement().asString().contains("include=session:");
+                assertThat(result.warnings())
+                        .satisfiesExactly(
+                                warning -> assertThat(warning).contains("include=session:"),
+                                warning -> assertThat(warning).contains("--spool"));
 
                 assertThat(hasGrace(target)).isFalse();
                 assertThatThrownBy(ofShop::start).hasMessageContaining("--overwrite-cut-over");

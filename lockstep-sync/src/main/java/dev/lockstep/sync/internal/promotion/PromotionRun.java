@@ -186,7 +186,7 @@ public final class PromotionRun {
             processes.drain();
         }
         if (refusals.isEmpty()) { // only now, since a process may die in its drain
-            refusals.addAll(spools.open(new TargetStore(primaries).readCopyRecord(), processes, options.isDryRun()));
+            refusals.addAll(spools.open(new TargetStore(primaries).readCopyRecord(), processes));
         }
         if (!refusals.isEmpty() || options.isDryRun()) {
             return refusals;

@@ -34,16 +34,13 @@ final class SpoolReplayStep implements AutoCloseable {
      * Looks for the copy's spools, and returns the refusals. A promotion cannot be undone, so each directory that cannot be
      * used is refused.
      */
-    List<String> open(CopyRecord copy, CopyProcesses processes, boolean isDryRun) {
+    List<String> open(CopyRecord copy, CopyProcesses processes) {
         if (copy.shards().stream().allMatch(shard -> shard.isKeywise() || processes.isAnswering(shard.shardNumber()))) {
             return List.of(); // a copy key by key has no spool
         }
         if (directories.isEmpty()) {
-            if (isDryRun) {
-                warnings.add(
-                        "A sync process is not running, so the writes that it has buffered would be lost. To apply them,"
-                                + " give its spool directory with --spool");
-            }
+            warnings.add("A sync process is not running. The writes that it has buffered are lost, unless the promotion"
+                    + " is given its spool directory with --spool");
             return List.of();
         }
         SpoolReplay.Found found = replay.open(copy, processes::isAnswering);
