@@ -212,7 +212,9 @@ public final class PrimaryPoller implements AutoCloseable {
         extraIntervalMillis = Math.min(
                 INTERVAL_MILLIS, Math.max(MIN_EXTRA_INTERVAL_MILLIS, text.length() / MAX_EXTRA_BYTES_PER_MILLI));
         try {
-            polls.slots().record(position, sentNanos, text);
+            if (polls.slots().record(position, sentNanos, text)) {
+                pollSoon(); // a promotion cannot order the writes that follow the last poll
+            }
             return true;
         } catch (IllegalArgumentException e) {
             return false; // the copy's own query of the slots reports it

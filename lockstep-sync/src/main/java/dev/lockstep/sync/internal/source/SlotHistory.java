@@ -53,9 +53,17 @@ public final class SlotHistory {
     private volatile long firstOffset;
     private volatile @Nullable Poll latest;
 
-    /** @throws IllegalArgumentException if the text is no reply to {@code CLUSTER NODES} */
-    public void record(Position position, long sentNanos, String clusterNodes) {
-        record(Poll.of(position, sentNanos, clusterNodes));
+    /**
+     * @return whether the shard has had writes since the previous poll, while slots moved to or from it
+     * @throws IllegalArgumentException if the text is no reply to {@code CLUSTER NODES}
+     */
+    public synchronized boolean record(Position position, long sentNanos, String clusterNodes) {
+        Poll previous = latest;
+        Poll poll = Poll.of(position, sentNanos, clusterNodes);
+        record(poll);
+        return previous != null
+                && !previous.position.equals(position)
+                && !(poll.own.isStable() && poll.staying.equals(previous.staying));
     }
 
     synchronized void recordDissolved(Position end) {

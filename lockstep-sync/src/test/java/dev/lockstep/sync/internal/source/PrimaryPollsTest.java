@@ -24,17 +24,18 @@ class PrimaryPollsTest {
 
     private final AtomicLong clock = new AtomicLong();
 
-    private void poll(PrimaryPolls polls, long offset, String slots) {
+    private boolean poll(PrimaryPolls polls, long offset, String slots) {
         long sentNanos = clock.addAndGet(190 * MILLI);
         polls.timeline().onPollSent();
         clock.addAndGet(10 * MILLI);
-        polls.slots()
+        boolean isMoving = polls.slots()
                 .record(
                         new Position("id", offset),
                         sentNanos,
                         "a 10.0.0.1:7000@17000 myself,master - 0 0 1 connected " + slots + "\n"
                                 + "b 10.0.0.2:7000@17000 master - 0 0 2 connected 10-16383\n");
         polls.timeline().onReply(new Position("id", offset), 0);
+        return isMoving;
     }
 
     /** Slot 1 had begun to leave before the first poll, slot 2 leaves later, and the move of slot 3 is called off. */
@@ -64,6 +65,18 @@ class PrimaryPollsTest {
     @Test
     void thePollsShowBetweenWhichOffsetsASlotBeganToLeave() {
         assertShowsTheMoves(polled());
+    }
+
+    @Test
+    void onlyWritesDuringAReshardingCallForAnEarlierPoll() {
+        PrimaryPolls polls = PrimaryPolls.empty(clock::get);
+        poll(polls, 100, "0-9");
+
+        assertThat(poll(polls, 200, "0-9")).isFalse();
+        assertThat(poll(polls, 300, "0-10")).isTrue();
+        assertThat(poll(polls, 400, "0-10 [11-<-b]")).isTrue();
+        assertThat(poll(polls, 500, "0-10 [11-<-b]")).isTrue();
+        assertThat(poll(polls, 500, "0-10 [11-<-b]")).isFalse();
     }
 
     @Test
