@@ -23,6 +23,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -224,6 +225,34 @@ class DeadSpoolIT {
 
             assertThat(result.refusals()).isEmpty();
             assertThat(result.shards()).allMatch(PromotionResult.Shard::isComplete);
+        }
+    }
+
+    /** MIGRATE shifts expiry times a little. The old shard's copy restores its own while the new shard's copy writes the same keys. */
+    @Tag("long")
+    @Test
+    void aMovedKeyDoesNotGetItsFormerExpiryTime() throws Exception {
+        List<String> keys =
+                IntStream.range(0, 10_000).mapToObj(i -> key(0, "session:" + i)).toList();
+        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Sync sync = Copies.inStep(Copies.slow(source, target, temp).keysPerSecond(100), BOUND);
+            try (sync) {
+                try (Writer writer = new Writer(source)) {
+                    keys.forEach(key -> writer.send("SET", key, "v", "PXAT", "4102444800000"));
+                }
+                SourceSlotsIT.move(source, source.primary(0), source.primary(16_000), 0, 0);
+                awaitSpooled(source);
+            }
+            Map<String, String> written = data(source);
+            source.servers().forEach(LocalServer::kill);
+
+            assertThat(run(promotionOf(target).spool(temp)).refusals()).isEmpty();
+
+            assertThat(data(target).entrySet())
+                    .hasSameSizeAs(written.entrySet())
+                    .filteredOn(entry -> !entry.getValue().equals(written.get(entry.getKey())))
+                    .isEmpty();
         }
     }
 

@@ -18,9 +18,11 @@ import dev.lockstep.sync.internal.sink.TargetSweep;
 import dev.lockstep.sync.internal.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.spool.Generation;
 import java.time.Duration;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -64,6 +66,9 @@ final class CatchUp implements StreamApplier.Inspector {
     /** The shard's snapshot and replication stream, as buffered on disk. */
     private final Generation generation;
 
+    /** Null if the source is not a cluster. */
+    private final @Nullable SlotMigrationCoordinator migrations;
+
     private final CopyContext context;
     /** When the copy fell behind; null after a full copy. */
     private @Nullable Long behindSinceNanos;
@@ -75,6 +80,12 @@ final class CatchUp implements StreamApplier.Inspector {
 
     /** The keys that may have grace; null if any key may. */
     private @Nullable Set<DatabaseKey> keysWithGrace;
+
+    /**
+     * The migrating slots in which the restore task has left keys with grace. It reads a time and then writes it, which could undo a write
+     * of the importing shard's copy.
+     */
+    private final BitSet skippedSlots = new BitSet();
 
     private long lastWriteNanos;
     private boolean hasRestoredWhileSilent;
@@ -88,7 +99,9 @@ final class CatchUp implements StreamApplier.Inspector {
             LateWriteDetector lateWrites,
             ExpiringKeys expiringKeys,
             CopySession session,
-            Generation generation) {
+            Generation generation,
+            @Nullable SlotMigrationCoordinator migrations) {
+        this.migrations = migrations;
         this.session = session;
         this.recordWriter = recordWriter;
         this.planner = planner;
@@ -213,20 +226,40 @@ final class CatchUp implements StreamApplier.Inspector {
             if (!hasMore) {
                 restoreTask = null;
                 expiringKeys.close();
-                if (stage == Stage.RESTORING) {
-                    keysWithGrace = new HashSet<>();
-                    transitionTo(Stage.REPAIRING);
-                } else {
+                if (stage != Stage.RESTORING) {
                     onRestoredWhileSilent();
                 }
             }
         }
+        if (isAwaitingMigrations()) {
+            finishRestoring();
+        }
+    }
+
+    /** Whether only the skipped slots may still have grace. */
+    boolean isAwaitingMigrations() {
+        return stage == Stage.RESTORING && restoreTask == null;
+    }
+
+    /** Waits for the migrations of the skipped slots to end. A copy that takes a slot over from a lagging one removes the grace itself. */
+    private void finishRestoring() {
+        renamedKeys.clear(); // a key stays in its slot
+        if (!hasSkippedSlots()) {
+            keysWithGrace = new HashSet<>();
+            transitionTo(Stage.REPAIRING);
+        } else if (skippedSlots.stream().anyMatch(Objects.requireNonNull(migrations)::isOnlyWriterOf)) {
+            restoreTimesAgain(); // a migration was called off
+        }
+    }
+
+    private boolean hasSkippedSlots() {
+        return migrations != null && !skippedSlots.stream().allMatch(migrations::hasHandedOver);
     }
 
     private void onRestoredWhileSilent() throws RetryLaterException, InterruptedException {
         hasRestoredWhileSilent = true;
         // A scan of the shard's slots misses the keys of a slot that the shard is importing.
-        if (keysWithGrace != null || session.slots().get().equals(SlotSets.all())) {
+        if ((keysWithGrace != null || session.slots().get().equals(SlotSets.all())) && !hasSkippedSlots()) {
             keysWithGrace = new HashSet<>();
             recordWriter.writePhase(ShardRecord.Phase.LIVE); // spares a promotion its scan
         }
@@ -294,6 +327,7 @@ final class CatchUp implements StreamApplier.Inspector {
      * scan of the target.
      */
     private PagedTask newRestoreTask() throws RetryLaterException, InterruptedException {
+        skippedSlots.clear();
         if (keysWithGrace != null) {
             return newGraceRemoval(keysWithGrace)::runNextPage;
         }
@@ -331,14 +365,22 @@ final class CatchUp implements StreamApplier.Inspector {
     }
 
     /**
-     * Returns a key's true expiry time, or -1 if its time has no grace and stays unchanged. Also passes the true time to
+     * Returns a key's true expiry time, or -1 if its time stays unchanged. Also passes the true time to
      * {@code lateWrites}.
      */
     private long restoredExpiryMillis(int database, byte[] key, long expireAtMillis) {
         if (expireAtMillis >= 0) { // a missing key keeps the time at which it expired
             lateWrites.expiries().record(DatabaseKey.of(database, key), ExpiryGrace.withoutGrace(expireAtMillis));
         }
-        return TargetSweep.withoutGrace(database, key, expireAtMillis);
+        long restoredMillis = TargetSweep.withoutGrace(database, key, expireAtMillis);
+        if (restoredMillis >= 0 && migrations != null) {
+            int slot = context.selection().sourceSlot(key);
+            if (!migrations.isOnlyWriterOf(slot)) {
+                skippedSlots.set(slot);
+                return -1;
+            }
+        }
+        return restoredMillis;
     }
 
     /** Whether the copy may block until more of the stream arrives, because it has no pages to restore. */

@@ -138,6 +138,17 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         return coverage.holder(slot) == session.shardNumber();
     }
 
+    /** Whether no other shard's copy writes the keys that this one has written in a slot. */
+    boolean isOnlyWriterOf(int slot) {
+        return session.source().polls().slots().isStaying(slot)
+                && !coverage.hasTransferred(session.shardNumber(), slot);
+    }
+
+    /** Whether another shard's copy has taken a slot over, and with it the removal of any grace from its keys. */
+    boolean hasHandedOver(int slot) {
+        return !coversSlot(slot) && !session.source().polls().slots().isStaying(slot);
+    }
+
     void setGeneration(Generation generation) throws IOException, InterruptedException {
         this.generation = generation;
         IncomingKeys.Start start = resumePoint(null);

@@ -64,9 +64,12 @@ final class StallDetector {
             if (nowNanos - lastLiveNanos < SLOW_STAGE_NANOS) {
                 return Message.EMPTY;
             }
-            return state.stage() == Stage.RESTORING
+            if (state.stage() != Stage.RESTORING) {
+                return Message.of("sync.lag.rereading");
+            }
+            return stream.slotsSettled()
                     ? Message.of("sync.lag.restoring-ttls")
-                    : Message.of("sync.lag.rereading");
+                    : Message.of("sync.lag.slots-migrating");
         }
         if (!stream.isStreaming()) {
             return Message.EMPTY; // the replication connection reports its own problem

@@ -132,7 +132,7 @@ final class StreamFollower {
         } else if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
             planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.TARGET_ONLY);
         }
-        CatchUp catchUp = new CatchUp(recordWriter, planner, lateWrites, expiringKeys, session, generation);
+        CatchUp catchUp = new CatchUp(recordWriter, planner, lateWrites, expiringKeys, session, generation, migrations);
         CommandStream stream = new CommandStream(
                 generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK_BYTES);
         LargeCommandBudget.Reservation reservation =
@@ -231,7 +231,7 @@ final class StreamFollower {
                     session.source().isStreaming(),
                     lagMillis,
                     isKeepingUp,
-                    slotsSettled,
+                    slotsSettled && !catchUp.isAwaitingMigrations(),
                     repair.hasKeysFromSlowBatch(),
                     latencies);
             long backlogBytes = generation.endOffset() - applier.appliedOffset();

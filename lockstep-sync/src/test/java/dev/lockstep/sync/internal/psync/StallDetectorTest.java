@@ -36,6 +36,7 @@ class StallDetectorTest {
         "10, DELAYING,  true,  true,  0,    0, behind the source primary",
         "59, RESTORING, true,  true,  0,    0, ''",
         "60, RESTORING, true,  true,  0,    0, scanning the target",
+        "60, RESTORING, true,  false, 0,    0, waiting for a slot migration on the source shard",
         "60, REPAIRING, true,  true,  0,    0, re-reading keys",
         "60, LIVE,      false, true,  2000, 0, ''",
     })
