@@ -66,7 +66,7 @@ class ArchitectureTest {
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(
             "topology client nearcache", "",
-            "drill", "CopyPlan CopyWorkload ActorGroup DatabaseWorkload Schedule Workload",
+            "drill", "CopyPlan CopyPromotion CopyWorkload ActorGroup DatabaseWorkload Schedule Workload",
             "sync", "CopyContext FileId SpoolRecord TargetLease VerifyRun CutOverOrder",
             "readthrough", "CachedDatabase");
 
