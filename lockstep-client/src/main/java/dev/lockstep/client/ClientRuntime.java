@@ -185,7 +185,6 @@ final class ClientRuntime {
         if (topology.version() > 0) {
             adaptToEndpoint(topology);
             logIsolation();
-            core.timeout.warnIfShorterThanFailover();
         }
         core.routes.update(topology);
         pubSubs.followPrimary();

@@ -86,6 +86,7 @@ public final class Lockstep implements AutoCloseable {
                 builder.maxReplicaWait,
                 builder.onUncovered,
                 builder.waitForFailover,
+                builder.timeoutWithoutFailover,
                 builder.maxWaitingThreads,
                 builder.shareWaitingLimit);
         SessionFloors floors = events.newSharedFloors(builder.onRollback);
@@ -337,17 +338,20 @@ public final class Lockstep implements AutoCloseable {
     /** The settings of a {@link Lockstep}. Not thread-safe. */
     public static final class Builder {
 
+        private static final long HEAP_BYTES = Runtime.getRuntime().maxMemory();
+
         private final Deployment deployment;
         private final List<LockstepListener> listeners = new ArrayList<>();
         private final Map<String, Duration> keyTimeouts = new HashMap<>();
         private OnRollback onRollback = OnRollback.REPORT;
         private OnUncovered onUncovered = OnUncovered.WAIT;
         private ReplicaPreference replicaPreference = ReplicaPreference.NONE;
-        private boolean waitForFailover;
+        private @Nullable Boolean waitForFailover;
+        private @Nullable Duration timeoutWithoutFailover;
         private int maxWaitingThreads = Limits.UNLIMITED;
-        private boolean shareWaitingLimit;
-        private int heldCalls = 65_536;
-        private long heldBytes = 64L << 20;
+        private boolean shareWaitingLimit = true;
+        private int heldCalls = (int) Math.max(65_536, Math.min(Integer.MAX_VALUE, HEAP_BYTES / 4096));
+        private long heldBytes = Math.max(64L << 20, HEAP_BYTES / 8);
         private long journalBytes = 16L << 20;
         private Duration maxReplicaWait = Duration.ofMillis(500);
         private @Nullable ClientResources resources;
@@ -392,7 +396,7 @@ public final class Lockstep implements AutoCloseable {
         /**
          * Raises the timeout of calls to what a failover of this deployment needs, according to {@code down-after-milliseconds} or {@code
          * cluster-node-timeout}. Where Lockstep cannot read these, it assumes Sentinel's default. A timeout from {@link View#within} or
-         * {@link #keyTimeout} is never raised. Default: false.
+         * {@link #keyTimeout} is never raised. Default: true, unless the deployment's {@code timeout} is set.
          */
         public Builder waitForFailover(boolean enabled) {
             waitForFailover = enabled;
@@ -400,9 +404,22 @@ public final class Lockstep implements AutoCloseable {
         }
 
         /**
-         * How many threads may wait for one shard that has been unavailable for a second. The calls of further threads fail at once, with
+         * A timeout that is raised only while sentinels or the cluster can promote a replica. So calls wait out a failover, but fail soon
+         * if none can come. The deployment's {@code timeout} takes precedence, and so does {@link #waitForFailover}. Default: none.
+         */
+        public Builder timeoutWithoutFailover(Duration timeout) {
+            if (timeout.isNegative() || timeout.isZero()) {
+                throw new IllegalArgumentException(
+                        "timeoutWithoutFailover must be positive, but was " + timeout.toMillis() + " ms");
+            }
+            timeoutWithoutFailover = timeout;
+            return this;
+        }
+
+        /**
+         * How many platform threads may wait for shards that have been unavailable for a second. The calls of further threads fail at once, with
          * an exception that says whether they ran. An asynchronous call counts as a wait of the thread that made it, unless that thread is
-         * an event loop. Reads that replicas answer do not count, and threads in blocking commands are counted separately. Default: no
+         * an event loop. Virtual threads and reads that replicas answer do not count, and threads in blocking commands are counted separately. Default: no
          * limit.
          */
         public Builder maxWaitingThreads(int max) {
@@ -410,19 +427,19 @@ public final class Lockstep implements AutoCloseable {
             return this;
         }
 
-        /** Whether {@link #maxWaitingThreads} is for all unavailable shards together, instead of for each. Default: false. */
+        /** Whether {@link #maxWaitingThreads} is for all unavailable shards together, instead of for each. Default: true. */
         public Builder shareWaitingLimit(boolean enabled) {
             shareWaitingLimit = enabled;
             return this;
         }
 
-        /** How many calls of each shard may wait for a primary. Further calls fail at once. Default: 65,536. */
+        /** How many calls of each shard may wait for a primary. Further calls fail at once. Default: one for each 4 KiB of the heap, and at least 65,536. */
         public Builder heldCalls(int max) {
             heldCalls = (int) atLeastOne("heldCalls", max);
             return this;
         }
 
-        /** How many bytes the calls of each shard that wait for a primary may take. Default: 64 MiB. */
+        /** How many bytes the calls of each shard that wait for a primary may take. Default: an eighth of the heap, and at least 64 MiB. */
         public Builder heldBytes(long max) {
             heldBytes = atLeastOne("heldBytes", max);
             return this;

@@ -102,12 +102,12 @@ public final class View<K, V> {
         return new View<>(core, policy.withFreshness(consistency.freshness), codec);
     }
 
-    /** The same view with another timeout, which includes the wait for a failover. It is accurate to about 5 ms. */
+    /** The same view with a fixed timeout, accurate to about 5 ms. It includes the wait for a failover, and any time that a command blocks. */
     public View<K, V> within(Duration timeout) {
         return new View<>(core, policy.withTimeout(timeout), codec);
     }
 
-    /** The timeout that a call gets now. With {@link Lockstep.Builder#waitForFailover}, it follows the servers' configuration. */
+    /** The timeout that a call gets now. By default it follows the servers' configuration, so that calls wait out a failover. */
     public Duration timeout() {
         return Duration.ofNanos(policy.timeoutNanos());
     }

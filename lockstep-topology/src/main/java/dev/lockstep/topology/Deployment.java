@@ -14,6 +14,7 @@ import io.netty.handler.ssl.SslContextBuilder;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -133,9 +134,14 @@ public final class Deployment {
         return settings.primaryName;
     }
 
-    /** How long a whole call may take, waiting out a failover included; default 15 s. */
+    /** How long a whole call may take; default 15 s. The client raises the default to what a failover needs. */
     public Duration timeout() {
-        return settings.timeout;
+        return Objects.requireNonNullElse(settings.timeout, TimeoutDefaults.TIMEOUT);
+    }
+
+    /** Whether the URI or the builder has set the {@link #timeout}. */
+    public boolean isTimeoutSet() {
+        return settings.timeout != null;
     }
 
     /** How long a node may take to answer before it is suspected; default 250 ms. */
@@ -306,7 +312,7 @@ public final class Deployment {
         private Login login = Login.NONE;
         private Login sentinelLogin = Login.NONE;
         private @Nullable String primaryName;
-        private Duration timeout = TimeoutDefaults.TIMEOUT;
+        private @Nullable Duration timeout;
         private Duration socketTimeout = TimeoutDefaults.SOCKET_TIMEOUT;
         private Duration connectTimeout = TimeoutDefaults.CONNECT_TIMEOUT;
         private Duration keepAliveTimeout = TimeoutDefaults.KEEP_ALIVE_TIMEOUT;
@@ -416,7 +422,10 @@ public final class Deployment {
             return this;
         }
 
-        /** How long a whole call may take, including a failover. Default: 15 s. */
+        /**
+         * How long a whole call may take, including a failover. A blocking command gets its own time on top. Default: 15 s, which the client
+         * raises to what a failover needs.
+         */
         public Builder timeout(Duration timeout) {
             this.timeout = requirePositive("timeout", timeout);
             return this;

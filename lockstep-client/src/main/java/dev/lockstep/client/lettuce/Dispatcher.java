@@ -49,4 +49,9 @@ public interface Dispatcher {
 
     /** Releases what belongs to this facade alone. Shared connections stay open. */
     default void close() {}
+
+    /** How long the command asks to wait in the server. */
+    default long blockNanos(RedisCommand<?, ?, ?> command) {
+        return 0;
+    }
 }

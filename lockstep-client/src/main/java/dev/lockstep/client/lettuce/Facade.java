@@ -1,5 +1,6 @@
 package dev.lockstep.client.lettuce;
 
+import dev.lockstep.client.internal.runtime.CallTimeout;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisChannelWriter;
 import io.lettuce.core.StatefulRedisConnectionImpl;
@@ -40,7 +41,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
     private volatile @Nullable RedisCommands<K, V> syncApi;
 
     /** Null once {@link #setTimeout} has replaced it. */
-    private volatile @Nullable Supplier<Duration> timeoutSource;
+    private volatile @Nullable CallTimeout timeoutSource;
 
     /** Notifies Lettuce that the last MULTI has failed, before the next command; null if no notification is pending. */
     private volatile @Nullable Runnable failedMulti;
@@ -56,14 +57,14 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
             Duration timeout,
             ClientOptions options,
             ClientResources resources) {
-        return over(dispatcher, codec, () -> timeout, options, resources);
+        return over(dispatcher, codec, timeout::toNanos, options, resources);
     }
 
     /** The same for a timeout that may change. */
     public static <K, V> Facade<K, V> over(
             Dispatcher dispatcher,
             RedisCodec<K, V> codec,
-            Supplier<Duration> timeout,
+            CallTimeout timeout,
             ClientOptions options,
             ClientResources resources) {
         Writer writer = new Writer(dispatcher, resources, Spans.of(resources, dispatcher.peer()));
@@ -73,8 +74,8 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         return facade;
     }
 
-    private Facade(Dispatcher dispatcher, Writer writer, RedisCodec<K, V> codec, Supplier<Duration> timeout) {
-        super(writer, NoPushes.INSTANCE, codec, timeout.get());
+    private Facade(Dispatcher dispatcher, Writer writer, RedisCodec<K, V> codec, CallTimeout timeout) {
+        super(writer, NoPushes.INSTANCE, codec, Duration.ofNanos(timeout.nanos()));
         this.timeoutSource = timeout;
         this.dispatcher = dispatcher;
     }
@@ -85,7 +86,8 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
                 .timeoutSource(new TimeoutOptions.TimeoutSource() {
                     @Override
                     public long getTimeout(RedisCommand<?, ?, ?> command) {
-                        return effectiveTimeout().toMillis() + 1; // never zero, which means no limit
+                        // Never zero, which means no limit.
+                        return effectiveTimeout().plusNanos(dispatcher.blockNanos(command)).toMillis() + 1;
                     }
                 })
                 .timeoutCommands()
@@ -100,8 +102,8 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
 
     @Override
     public Duration getTimeout() {
-        Supplier<Duration> source = timeoutSource;
-        return source == null ? super.getTimeout() : source.get();
+        CallTimeout source = timeoutSource;
+        return source == null ? super.getTimeout() : Duration.ofNanos(source.nanos());
     }
 
     @Override

@@ -1,6 +1,7 @@
 package dev.lockstep.client.internal.call;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.lockstep.client.internal.command.BlockTime;
 import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.ConditionalWrites;
@@ -12,6 +13,7 @@ import dev.lockstep.client.internal.history.PendingWrites;
 import dev.lockstep.client.internal.history.ReadFloor;
 import dev.lockstep.client.internal.history.ShardHistory;
 import dev.lockstep.client.internal.runtime.Connection;
+import dev.lockstep.client.internal.runtime.VirtualThreads;
 import dev.lockstep.client.lettuce.Waited;
 import dev.lockstep.topology.NodeAddress;
 import io.lettuce.core.RedisException;
@@ -80,7 +82,7 @@ public final class Call {
     public final boolean decodesSafely;
 
     public final long invokedAtNanos;
-    final long timeoutNanos;
+    private final long timeoutNanos;
 
     private final @Nullable ReplicaRead replicaRead;
 
@@ -134,7 +136,7 @@ public final class Call {
         this.buckets = traits.singleKey() ? KeyBuckets.ofFirstKey(request) : KeyBuckets.of(command, request);
         this.replicaRead = policy.readsReplicas() && traits.isRead() ? new ReplicaRead() : null;
         this.invokedAtNanos = nowNanos;
-        this.timeoutNanos = policy.timeoutNanos();
+        this.timeoutNanos = policy.timeout().nanos(blockNanos());
         this.deadlineNanos = nowNanos + timeoutNanos;
         if (traits.isWrite() && ConditionalWrites.isReadOnly(command.getType(), request)) {
             markReadOnly();
@@ -152,6 +154,10 @@ public final class Call {
         return KeySpec.of(command.getType()).keyPositions(arguments).stream()
                 .map(arguments::get)
                 .toList();
+    }
+
+    private long blockNanos() {
+        return BlockTime.nanos(command.getType(), traits, request);
     }
 
     public boolean isWrite() {
@@ -194,6 +200,11 @@ public final class Call {
     /** Whether this is a thread of Netty or Reactor, which serves many requests and must not block. */
     public static boolean isEventLoop(Thread thread) {
         return thread instanceof FastThreadLocalThread || thread instanceof NonBlocking;
+    }
+
+    /** Whether the caller may block a thread of a bounded pool: a platform thread that is no event loop. */
+    public boolean occupiesThread() {
+        return !isEventLoop(caller) && !VirtualThreads.isVirtual(caller);
     }
 
     /** Whether the caller is the connection's event loop, and blocks until the reply. The synchronous API wraps commands in a Waited. */
@@ -297,10 +308,16 @@ public final class Call {
         return state instanceof CallState.Confirming;
     }
 
-    /** Whether the call has ended, or its caller has cancelled it. */
+    /** Whether the call has ended, or its caller has withdrawn it. */
     @SuppressWarnings("ReferenceEquality")
     public boolean isDone() {
-        return state == ENDED || command.isDone();
+        return state == ENDED || isWithdrawn();
+    }
+
+    /** As with Lettuce's cluster client, cancelling does not stop a write that is about to be written. Fire-and-forget code relies on that. */
+    private boolean isWithdrawn() {
+        return command.isDone()
+                && !(slot != NO_CLUSTER && state instanceof CallState.Queued && isWrite() && !traits.blocks(request));
     }
 
     void markHeld() {
@@ -318,7 +335,7 @@ public final class Call {
 
     /** Returns false if the call has ended, and so must not be written. */
     public boolean markSent(NodeAddress node) {
-        return !command.isDone() && transitionIfUnsent(new CallState.Sent(node)) != null;
+        return !isWithdrawn() && transitionIfUnsent(new CallState.Sent(node)) != null;
     }
 
     /** Returns the call to Routing, because no node has executed it or because it may be repeated. */
@@ -389,9 +406,23 @@ public final class Call {
     }
 
     void expire() {
+        expire(timeoutNanos);
+    }
+
+    /** Applies a shorter timeout, besides the time for which the command blocks. Returns whether that has passed. */
+    public boolean expireIfOlderThan(long limitNanos, long nowNanos) {
+        long ageNanos = nowNanos - invokedAtNanos;
+        boolean overdue = ageNanos >= limitNanos && ageNanos >= limitNanos + blockNanos();
+        if (overdue) {
+            expire(limitNanos + blockNanos());
+        }
+        return overdue;
+    }
+
+    private void expire(long limitNanos) {
         CallState last = transition(ENDED);
         if (last != null) {
-            onAborted(last, CallFailures.timedOut(this, last));
+            onAborted(last, CallFailures.timedOut(this, last, limitNanos));
         }
     }
 

@@ -25,20 +25,16 @@ public final class CallFailures {
     private CallFailures() {}
 
     /** For a call whose deadline has passed in {@code state}. */
-    static RedisException timedOut(Call call, CallState state) {
+    static RedisException timedOut(Call call, CallState state, long timeoutNanos) {
         long limitNanos = state instanceof CallState.Confirming
-                ? Math.min(call.timeoutNanos, call.policy.durability().timeoutNanos())
-                : call.timeoutNanos;
+                ? Math.min(timeoutNanos, call.policy.durability().timeoutNanos())
+                : timeoutNanos;
         String when = "within its timeout of " + Durations.format(limitNanos);
         if (state instanceof CallState.Queued queued && !queued.link().isDead()) {
             // The message for a call that may have run shows no wait reason, so the hint must follow the time.
             return call.retries().maybeApplied()
                     ? aborted(call, state, when + ". " + BLOCKED_LOOP_HINT, "")
                     : aborted(call, state, when, "the I/O thread did not process it. " + BLOCKED_LOOP_HINT);
-        }
-        if (state instanceof CallState.Sent && call.traits.blocks(call.request)) {
-            return aborted(
-                    call, state, when + ". To block for longer, increase the timeout with View.within(Duration)", "");
         }
         CallDestination destination = call.destination();
         return aborted(

@@ -40,9 +40,9 @@ public final class DeadlineSweeper {
     }
 
     private final Scheduler scheduler;
-    private final @Nullable Limiter limiter;
+    private final List<Limiter> limiters;
 
-    /** Runs after calls have timed out, to remove them from the bounded queues in which they waited. */
+    /** Runs after calls have timed out or were cancelled, to remove them from the bounded queues in which they waited. */
     private final Runnable afterExpiry;
 
     private final AtomicReferenceArray<@Nullable Call> stackHeads = new AtomicReferenceArray<>(STRIPES);
@@ -60,8 +60,8 @@ public final class DeadlineSweeper {
     /** Whether a sweep is scheduled after {@link #SLOW_SWEEP_NANOS}. Written only by the timer thread. */
     private volatile boolean slowSweepPlanned;
 
-    public DeadlineSweeper(Scheduler scheduler, Runnable afterExpiry, @Nullable Limiter limiter) {
-        this.limiter = limiter;
+    public DeadlineSweeper(Scheduler scheduler, Runnable afterExpiry, List<Limiter> limiters) {
+        this.limiters = List.copyOf(limiters);
         this.afterExpiry = afterExpiry;
         this.scheduler = scheduler;
         this.sweptAtNanos = scheduler.nowNanos();
@@ -167,6 +167,7 @@ public final class DeadlineSweeper {
                 scheduleSlowSweep();
             }
             pending.removeIf(call -> {
+                expired |= call.isHeld() && call.isDone(); // cancelled
                 boolean done = isDone(call);
                 if (!done
                         && call.deadlineNanos() - nowNanos
@@ -178,8 +179,11 @@ public final class DeadlineSweeper {
             });
         }
         due.forEach(this::expire);
-        if (limiter != null && limiter.enforce(pendingCalls(), nowNanos)) {
-            expired = true;
+        if (hasLimiter()) {
+            List<Call> calls = pendingCalls();
+            for (Limiter limiter : limiters) {
+                expired |= limiter.enforce(calls, nowNanos);
+            }
         }
         if (expired) {
             expired = false;
@@ -196,7 +200,7 @@ public final class DeadlineSweeper {
      * must add a placeholder call to be counted.
      */
     public boolean hasLimiter() {
-        return limiter != null;
+        return !limiters.isEmpty();
     }
 
     private void expire(Call call) {
@@ -236,7 +240,7 @@ public final class DeadlineSweeper {
         for (int i = 0; i < STRIPES; i++) {
             for (Call call = stackHeads.getAndSet(i, null); call != null; ) {
                 added = true;
-                if (!isDone(call)) {
+                if (call.isHeld() || !isDone(call)) {
                     pending.add(call);
                 }
                 Call older = call.previousInStack;

@@ -253,6 +253,14 @@ public record CommandTraits(
         return isRead() || access == Access.REPEATABLE_WRITE;
     }
 
+    /** Whether {@link #blocks} holds for some arguments. */
+    boolean mayBlock() {
+        return switch (access) {
+            case BLOCKING, BLOCKING_READ, MAYBE_BLOCKING_READ, MAYBE_BLOCKING_WRITE -> true;
+            default -> false;
+        };
+    }
+
     /** Whether the command may wait in the server. */
     public boolean blocks(EncodedRequest request) {
         return switch (access) {

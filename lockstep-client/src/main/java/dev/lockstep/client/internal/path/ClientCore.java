@@ -12,10 +12,12 @@ import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.replica.ReplicaPreference;
+import dev.lockstep.client.internal.route.FailoverWaitLimit;
 import dev.lockstep.client.internal.route.RoutingTable;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.route.WaitingThreadLimit;
 import dev.lockstep.client.internal.runtime.CallTimeout;
+import dev.lockstep.client.internal.runtime.ClientTimeout;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.Limits;
 import dev.lockstep.client.lettuce.Dispatcher;
@@ -28,8 +30,11 @@ import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.CommandType;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,7 +49,6 @@ public final class ClientCore {
     public final Environment environment;
     public final RoutingTable routes;
     public final DeadlineSweeper deadlines;
-    public final CallTimeout timeout;
     final KeyTimeouts keyTimeouts;
 
     /** The policy of the client's view {@code primary()}. All other policies are made from it. */
@@ -63,18 +67,20 @@ public final class ClientCore {
         this.environment = environment;
 
         this.routes = new RoutingTable(environment, limits, replicaPreference, this::dispatchInCluster);
-        this.deadlines = new DeadlineSweeper(
-                environment.scheduler(),
-                routes::removeCompleted,
-                limits.maxWaitingThreads() == Limits.UNLIMITED
-                        ? null
-                        : new WaitingThreadLimit(routes, limits.maxWaitingThreads(), limits.shareWaitingLimit()));
+        ClientTimeout timeout = new ClientTimeout(environment, limits.waitForFailover(), limits.timeoutWithoutFailover());
+        List<DeadlineSweeper.Limiter> limiters = new ArrayList<>();
+        if (timeout.dependsOnFailover()) {
+            limiters.add(new FailoverWaitLimit(routes, timeout));
+        }
+        if (limits.maxWaitingThreads() != Limits.UNLIMITED) {
+            limiters.add(new WaitingThreadLimit(routes, limits.maxWaitingThreads(), limits.shareWaitingLimit()));
+        }
+        this.deadlines = new DeadlineSweeper(environment.scheduler(), routes::removeCompleted, limiters);
         this.keyTimeouts = new KeyTimeouts(keyTimeouts);
-        this.timeout = new CallTimeout(environment, limits.waitForFailover());
         this.policy = new CallPolicy(
                 Freshness.PRIMARY,
                 false,
-                timeout::nanos,
+                timeout,
                 DurabilityRequirement.NONE,
                 RepairPolicy.REPORT,
                 onRollback,
@@ -107,7 +113,7 @@ public final class ClientCore {
         return Facade.over(
                 dispatcher,
                 codec,
-                () -> Duration.ofNanos(callPolicy.timeoutNanos()),
+                callPolicy.timeout(),
                 FACADE_OPTIONS,
                 environment.resources());
     }
@@ -124,25 +130,16 @@ public final class ClientCore {
     }
 
     /**
-     * Makes the current thread count against {@code maxWaitingThreads}. That limit sees only pending calls, so this registers a call that
-     * is never sent. The future fails if the limit rejects the thread. The caller must cancel it after the wait.
-     *
-     * @param shard the shard that the thread waits for; null for the owner of the slot
+     * Subjects a thread that waits for a connection to the limits of waiting calls. These see only pending calls, so this registers one
+     * that is never sent. The future fails if a limit ends the wait. The caller must cancel it afterwards.
      */
-    CompletableFuture<?> registerWaitingThread(int slot, @Nullable ShardRoute shard) {
-        // The command is only a placeholder, and its timeout of a day stands for none.
+    CompletableFuture<?> registerWaitingThread(int slot, CallPolicy waiting) {
         var command = new AsyncCommand<>(InternalCommands.text(CommandType.MULTI));
         if (deadlines.hasLimiter()) {
-            Call call = new Call(
-                    command,
-                    EncodedRequest.of(command),
-                    CommandTraits.of(command),
-                    slot,
-                    policy.withTimeout(Duration.ofDays(1)),
-                    nowNanos());
-            if (shard != null) {
-                call.setDestination(shard);
-            }
+            // The thread checks its own deadline, so a day stands for none.
+            CallPolicy unlimited = waiting.withTimeout(waiting.timeout().remainder(TimeUnit.DAYS.toNanos(1)));
+            Call call = new Call(command, EncodedRequest.of(command), CommandTraits.of(command), slot, unlimited, nowNanos());
+            call.setDestination(routes.destination(slot));
             deadlines.add(call);
         }
         return command;

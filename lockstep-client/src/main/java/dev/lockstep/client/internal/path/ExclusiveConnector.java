@@ -3,6 +3,7 @@ package dev.lockstep.client.internal.path;
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.call.CallPolicy;
 import dev.lockstep.client.internal.link.LinkOpener;
 import dev.lockstep.client.internal.primary.IdlePool;
 import dev.lockstep.client.internal.route.ExclusiveLink;
@@ -74,11 +75,11 @@ final class ExclusiveConnector {
      * @param slotOfKeys supplies the slot, or -1 without a Redis Cluster. Evaluated at each attempt, since a single server may turn out to
      *     be a cluster node
      */
-    static BorrowedLink acquire(ClientCore core, IntSupplier slotOfKeys, long timeoutNanos) {
-        ExclusiveConnector connector = new ExclusiveConnector(core, slotOfKeys, true, timeoutNanos);
+    static BorrowedLink acquire(ClientCore core, IntSupplier slotOfKeys, CallPolicy policy) {
+        ExclusiveConnector connector = new ExclusiveConnector(core, slotOfKeys, true, policy.timeoutNanos());
         connector.attempt();
         if (!connector.result.isDone()) {
-            connector.await();
+            connector.await(policy);
         }
         try {
             return connector.result.join();
@@ -88,25 +89,24 @@ final class ExclusiveConnector {
     }
 
     /** Checks the deadline itself, since the event loop may be blocked or gone. */
-    private void await() {
+    private void await(CallPolicy policy) {
         boolean interrupted = false;
-        // This future completes only if the thread is rejected because of maxWaitingThreads.
-        CompletableFuture<?> threadLimitRejection =
-                core.registerWaitingThread(Math.max(0, slotOfKeys.getAsInt()), null);
+        CompletableFuture<?> rejection = core.registerWaitingThread(Math.max(0, slotOfKeys.getAsInt()), policy);
+        rejection.whenComplete((never, failure) -> {
+            if (failure instanceof NotSentException) {
+                result.completeExceptionally(
+                        new NoPrimaryException("Cannot open an exclusive connection: " + failure.getMessage()));
+            }
+        });
         try {
             while (!checkDone()) {
                 interrupted |= Thread.interrupted();
-                if (threadLimitRejection.isDone()) {
-                    result.completeExceptionally(new NoPrimaryException(
-                            "Cannot open an exclusive connection: there is no primary, and the limit of waiting threads"
-                                    + " was reached (maxWaitingThreads)"));
-                }
                 core.environment
                         .scheduler()
                         .await(result, Math.min(WAIT_NANOS, Math.max(POLL_NANOS, deadlineNanos - core.nowNanos())));
             }
         } finally {
-            threadLimitRejection.cancel(false);
+            rejection.cancel(false);
             if (interrupted) {
                 Thread.currentThread().interrupt();
             }

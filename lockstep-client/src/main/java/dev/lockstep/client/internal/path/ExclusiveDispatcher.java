@@ -6,6 +6,7 @@ import dev.lockstep.client.RefusedException;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.CallFailures;
 import dev.lockstep.client.internal.call.CallPolicy;
+import dev.lockstep.client.internal.command.BlockTime;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.internal.command.InternalCommands;
@@ -147,12 +148,17 @@ public final class ExclusiveDispatcher implements Dispatcher {
     /** Waits for a primary within the policy's timeout; see {@link ExclusiveConnector#acquire}. */
     public static ExclusiveDispatcher open(ClientCore core, CallPolicy policy, IntSupplier slotOfKeys) {
         return new ExclusiveDispatcher(
-                core, ExclusiveConnector.acquire(core, slotOfKeys, policy.timeoutNanos()), policy);
+                core, ExclusiveConnector.acquire(core, slotOfKeys, policy), policy);
     }
 
     @Override
     public @Nullable RuntimeException overdue(RedisCommand<?, ?, ?> command) {
         return CallDispatcher.overdueException(command);
+    }
+
+    @Override
+    public long blockNanos(RedisCommand<?, ?, ?> command) {
+        return BlockTime.nanos(command);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.lockstep.client.internal.path;
 
+import dev.lockstep.client.internal.command.BlockTime;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.lettuce.Dispatcher;
@@ -53,6 +54,11 @@ public final class ViewConnection implements Dispatcher {
     @Override
     public @Nullable RuntimeException overdue(RedisCommand<?, ?, ?> command) {
         return CallDispatcher.overdueException(command);
+    }
+
+    @Override
+    public long blockNanos(RedisCommand<?, ?, ?> command) {
+        return BlockTime.nanos(command);
     }
 
     @Override

@@ -75,7 +75,7 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
         IdentityHashMap<Call, Long> previous = stalledSinceNanos;
         stalledSinceNanos = new IdentityHashMap<>();
         for (Call call : pending) {
-            Group group = call.isDone() || Call.isEventLoop(call.caller) ? null : groupOf(call, nowNanos);
+            Group group = call.isDone() || !call.occupiesThread() ? null : groupOf(call, nowNanos);
             if (group != null) {
                 stalled.add(new StalledCall(call, group));
                 stalledSinceNanos.put(call, previous.getOrDefault(call, nowNanos));

@@ -2,6 +2,7 @@ package dev.lockstep.client.internal.runtime;
 
 import dev.lockstep.client.OnUncovered;
 import java.time.Duration;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The client's per-shard limits on memory and waiting, as set on {@code Lockstep.Builder}.
@@ -11,8 +12,9 @@ import java.time.Duration;
  * @param maxJournalBytes the size of the journal of writes that are not yet on all replicas
  * @param maxReplicaWait how long a read waits for a replica to catch up
  * @param onUncovered what happens to a call whose cluster slot has no owner
- * @param waitForFailover whether timeouts are raised to outlast a failover
- * @param maxWaitingThreads how many threads may wait for an unavailable shard
+ * @param waitForFailover whether the timeout is raised to outlast a failover; null unless the user has chosen
+ * @param timeoutWithoutFailover the timeout while no replica can be promoted; null unless it is set
+ * @param maxWaitingThreads how many platform threads may wait for an unavailable shard
  * @param shareWaitingLimit whether that number is for all unavailable shards together
  */
 public record Limits(
@@ -21,7 +23,8 @@ public record Limits(
         long maxJournalBytes,
         Duration maxReplicaWait,
         OnUncovered onUncovered,
-        boolean waitForFailover,
+        @Nullable Boolean waitForFailover,
+        @Nullable Duration timeoutWithoutFailover,
         int maxWaitingThreads,
         boolean shareWaitingLimit) {
 

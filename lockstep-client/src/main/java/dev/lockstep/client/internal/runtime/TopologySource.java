@@ -5,9 +5,11 @@ import dev.lockstep.topology.FailoverTiming;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.KeySlot;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -59,6 +61,11 @@ public interface TopologySource {
         return null;
     }
 
+    /** The sentinels and their last answers; empty without sentinels. */
+    default List<SentinelView> sentinels() {
+        return List.of();
+    }
+
     /** The delay between connection attempts that keeps this client within its share of a server's load. */
     long reconnectDelayNanos();
 
@@ -95,6 +102,11 @@ public interface TopologySource {
         @Override
         public @Nullable NodeAddress isolatedPrimary() {
             return watcher.isolatedPrimary();
+        }
+
+        @Override
+        public List<SentinelView> sentinels() {
+            return watcher.sentinels();
         }
 
         @Override

@@ -109,7 +109,9 @@ public record DeploymentUri(String uri) {
         Login sentinelLogin = parseSentinelLogin(mode, options, environment);
         applyPrimaryNameAndDatabase(
                 builder, mode, path, percentDecode(fragment, "#name"), options.get(UriOption.SENTINEL_MASTER_ID));
-        builder.timeout(parseDuration(options, UriOption.TIMEOUT, TimeoutDefaults.TIMEOUT));
+        if (options.containsKey(UriOption.TIMEOUT)) {
+            builder.timeout(parseDuration(options, UriOption.TIMEOUT, TimeoutDefaults.TIMEOUT));
+        }
         if (options.containsKey(UriOption.SOCKET_TIMEOUT)) {
             builder.socketTimeout(parseDuration(options, UriOption.SOCKET_TIMEOUT, TimeoutDefaults.SOCKET_TIMEOUT));
         }
