@@ -61,6 +61,8 @@ public final class Call {
     private static final CallState ENDED = new CallState.Ended();
     private static final AtomicReferenceFieldUpdater<Call, CallState> STATE =
             AtomicReferenceFieldUpdater.newUpdater(Call.class, CallState.class, "state");
+    private static final AtomicReferenceFieldUpdater<Call, @Nullable Runnable> FENCE =
+            AtomicReferenceFieldUpdater.newUpdater(Call.class, Runnable.class, "fence");
 
     /** The connection that has queued a call. */
     public interface QueuingLink {
@@ -88,6 +90,8 @@ public final class Call {
 
     private volatile CallState state = ROUTING;
     private volatile long deadlineNanos;
+    /** When the timeout began. Inside a transaction, that is at EXEC. */
+    private long timedFromNanos;
     private volatile @Nullable CallDestination destination;
     private volatile boolean readOnly;
     private volatile PendingWrites.@Nullable Entry pendingWrite;
@@ -96,8 +100,7 @@ public final class Call {
     private CallRetries retries = CallRetries.NONE;
     private @Nullable String pinnedServerId;
 
-    @GuardedBy("this")
-    private @Nullable Runnable fence;
+    private volatile @Nullable Runnable fence;
 
     /** The next older call in the {@code DeadlineSweeper}'s linked stack of new calls. */
     @Nullable
@@ -137,6 +140,7 @@ public final class Call {
         this.replicaRead = policy.readsReplicas() && traits.isRead() ? new ReplicaRead() : null;
         this.invokedAtNanos = nowNanos;
         this.timeoutNanos = policy.timeout().nanos(blockNanos());
+        this.timedFromNanos = nowNanos;
         this.deadlineNanos = nowNanos + timeoutNanos;
         if (traits.isWrite() && ConditionalWrites.isReadOnly(command.getType(), request)) {
             markReadOnly();
@@ -292,6 +296,7 @@ public final class Call {
 
     public void setDeadline(long nanos) {
         deadlineNanos = nanos;
+        timedFromNanos = nanos - timeoutNanos;
     }
 
     @SuppressWarnings("ReferenceEquality")
@@ -320,7 +325,7 @@ public final class Call {
                 && !(slot != NO_CLUSTER && state instanceof CallState.Queued && isWrite() && !traits.blocks(request));
     }
 
-    void markHeld() {
+    public void markHeld() {
         transitionIfUnsent(HELD);
     }
 
@@ -411,7 +416,7 @@ public final class Call {
 
     /** Applies a shorter timeout, besides the time for which the command blocks. Returns whether that has passed. */
     public boolean expireIfOlderThan(long limitNanos, long nowNanos) {
-        long ageNanos = nowNanos - invokedAtNanos;
+        long ageNanos = nowNanos - timedFromNanos;
         boolean overdue = ageNanos >= limitNanos && ageNanos >= limitNanos + blockNanos();
         if (overdue) {
             expire(limitNanos + blockNanos());
@@ -459,15 +464,13 @@ public final class Call {
      * Registers the fence: an action that kills the call's dedicated connection if the call is aborted in flight. It runs before the caller
      * learns of the failure, so that this command cannot execute after the caller's next write.
      */
-    public synchronized void fenceIfUnanswered(Runnable action) {
+    public void fenceIfUnanswered(Runnable action) {
         fence = action;
     }
 
     /** Removes and returns the fence when the reply arrives. Null if the call was aborted, so that its connection is being closed. */
-    public synchronized @Nullable Runnable takeFence() {
-        Runnable action = fence;
-        fence = null;
-        return action;
+    public @Nullable Runnable takeFence() {
+        return FENCE.getAndSet(this, null);
     }
 
     public void runFence() {

@@ -3,43 +3,110 @@ package dev.lockstep.client.internal.call;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A queue of calls (application commands) that wait for a primary or a slot owner, limited in number and bytes. Guarded by its owner's
- * lock.
+ * A queue of calls (application commands) that wait for a primary or a slot owner, limited in number and bytes. Once it is released, new
+ * calls pass straight through it.
+ *
+ * <p>Any thread may {@link #submit}, which takes no lock. The other methods are guarded by the owner's lock.
  */
 public final class HeldCallQueue {
+    /* Callers push onto a stack, which the owner moves to its queue before it looks at that. A release replaces the empty stack with
+     * the calls' destination in one step, so no new call overtakes one that has waited. */
 
+    /** What becomes of a new call. */
+    private sealed interface Entrance {}
+
+    private record Open(Predicate<Call> destination) implements Entrance {}
+
+    private record Arrival(Call call, @Nullable Arrival earlier) implements Entrance {}
+
+    /** What {@link #submit} has done with a call. */
+    public sealed interface Outcome {
+        /** The call went to its destination, or is queued. */
+        enum Accepted implements Outcome {
+            PASSED,
+            HELD
+        }
+
+        /** The limits do not allow another call. */
+        record Rejected(String reason) implements Outcome {}
+    }
+
+    private final AtomicReference<@Nullable Entrance> entrance = new AtomicReference<>();
     private final ArrayDeque<Call> queue = new ArrayDeque<>();
     private final HeldCallLimits limits;
+    private final Predicate<Call> bypass;
 
     public HeldCallQueue(HeldCallLimits limits) {
+        this(limits, call -> false);
+    }
+
+    /** @param bypass sees each new call in order, under the owner's lock, and returns true if it has sent it ahead of the queue */
+    public HeldCallQueue(HeldCallLimits limits, Predicate<Call> bypass) {
         this.limits = limits;
+        this.bypass = bypass;
     }
 
-    /** Appends the call and returns null, or returns why the limits do not allow that. */
-    @Nullable
-    public String add(Call call) {
-        long sizeBytes = call.request.length();
-        String refusal = limits.rejectionReason(sizeBytes);
-        if (refusal != null) {
-            removeDone();
-            refusal = limits.rejectionReason(sizeBytes);
-        }
-        if (refusal == null) {
-            addLast(call);
-        }
-        return refusal;
-    }
-
-    /** Appends a call that was accepted earlier, so the limits do not apply. */
-    public void addLast(Call call) {
-        if (!call.isDone()) { // otherwise it would count against the bounds until the next sweep
-            queue.addLast(call);
+    /** Passes the call on, or queues it. A destination that does not take it ends the release. */
+    public Outcome submit(Call call) {
+        while (true) {
+            Entrance current = entrance.get();
+            if (current instanceof Open open && open.destination.test(call)) {
+                return Outcome.Accepted.PASSED;
+            }
+            String rejection = limits.rejectionReason(call.request.length());
+            if (rejection != null) {
+                return new Outcome.Rejected(rejection);
+            }
             onAdded(call);
+            if (entrance.compareAndSet(current, new Arrival(call, current instanceof Arrival last ? last : null))) {
+                return Outcome.Accepted.HELD;
+            }
+            onRemoved(call);
+        }
+    }
+
+    /** Passes the queued calls to the destination in order, and then all new ones. Stops at a call that it does not take. */
+    public void release(Predicate<Call> destination) {
+        hold();
+        Open open = new Open(destination);
+        do {
+            takeArrivals();
+            for (Call next = queue.pollFirst(); next != null; next = queue.pollFirst()) {
+                onRemoved(next);
+                if (!next.isDone() && !destination.test(next)) {
+                    addFirst(List.of(next));
+                    return;
+                }
+            }
+        } while (!entrance.compareAndSet(null, open));
+    }
+
+    /** Queues new calls again. */
+    public void hold() {
+        entrance.updateAndGet(current -> current instanceof Open ? null : current);
+    }
+
+    /** Moves the new calls to the queue, except those that bypass it. */
+    public void takeArrivals() {
+        if (!(entrance.get() instanceof Arrival)) {
+            return;
+        }
+        ArrayDeque<Call> arrived = new ArrayDeque<>();
+        for (Arrival each = (Arrival) entrance.getAndSet(null); each != null; each = each.earlier) {
+            arrived.addFirst(each.call);
+        }
+        for (Call call : arrived) {
+            if (bypass.test(call)) {
+                limits.onRemoved(call.request.length());
+            } else {
+                queue.addLast(call);
+            }
         }
     }
 
@@ -51,18 +118,8 @@ public final class HeldCallQueue {
         }
     }
 
-    /** Passes the calls to {@code consumer} in order, until it returns false. That call stays queued. */
-    public void drain(Predicate<Call> consumer) {
-        for (Call next = queue.pollFirst(); next != null; next = queue.pollFirst()) {
-            onRemoved(next);
-            if (!next.isDone() && !consumer.test(next)) {
-                addFirst(List.of(next));
-                return;
-            }
-        }
-    }
-
     public Stream<Call> stream() {
+        takeArrivals();
         return queue.stream();
     }
 
@@ -72,6 +129,7 @@ public final class HeldCallQueue {
 
     /** Removes and returns the calls that match. The others keep their order. */
     public List<Call> remove(Predicate<Call> filter) {
+        takeArrivals();
         List<Call> removed = new ArrayList<>();
         queue.removeIf(call -> {
             boolean matches = filter.test(call);

@@ -1,23 +1,24 @@
 package dev.lockstep.client.internal.history;
 
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentNavigableMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Counts the unanswered writes of one session by calling thread and key hash bucket. A read must not overtake a write of its own thread.
- * Other threads are guaranteed to see only writes that have returned. Thread-safe.
+ * Other threads are guaranteed to see only writes that have returned. Lock-free.
  */
 public final class PendingWrites {
 
-    /** Thread to bucket index to count. The index {@code KeyBuckets.COUNT} stands for all keys. */
-    private final Map<Thread, Map<Integer, Integer>> byThread = new ConcurrentHashMap<>();
+    /** By {@link #keyOf}. */
+    private final ConcurrentNavigableMap<Long, Integer> counts = new ConcurrentSkipListMap<>();
 
     /** One registered write. */
     public final class Entry {
 
         private final Thread thread;
         private final KeyBuckets keys;
-        private boolean removed;
+        private final AtomicBoolean removed = new AtomicBoolean();
 
         private Entry(Thread thread, KeyBuckets keys) {
             this.thread = thread;
@@ -25,9 +26,8 @@ public final class PendingWrites {
         }
 
         /** May be called more than once. */
-        public synchronized void remove() {
-            if (!removed) {
-                removed = true;
+        public void remove() {
+            if (removed.compareAndSet(false, true)) {
                 adjustCounts(thread, keys, -1);
             }
         }
@@ -39,26 +39,28 @@ public final class PendingWrites {
     }
 
     private void adjustCounts(Thread thread, KeyBuckets keys, int delta) {
-        byThread.compute(thread, (key, before) -> {
-            Map<Integer, Integer> counts = before == null ? new ConcurrentHashMap<>(2) : before;
-            for (int index : keys.indexes) {
-                counts.merge(index, delta, (count, added) -> count + added == 0 ? null : count + added);
-            }
-            return counts.isEmpty() ? null : counts;
-        });
+        for (int index : keys.indexes) {
+            counts.merge(keyOf(thread, index), delta, (count, added) -> count + added == 0 ? null : count + added);
+        }
+    }
+
+    /** The buckets of a thread are adjacent. The index {@code KeyBuckets.COUNT} stands for all keys. */
+    private static long keyOf(Thread thread, int index) {
+        return thread.getId() * (KeyBuckets.COUNT + 1) + index;
     }
 
     /** Whether the thread has an unanswered write that may change one of the keys. */
     public boolean hasWriteTo(Thread thread, KeyBuckets keys) {
-        Map<Integer, Integer> counts = byThread.get(thread);
-        if (counts == null) {
+        long allKeys = keyOf(thread, KeyBuckets.COUNT);
+        Long first = counts.isEmpty() ? null : counts.ceilingKey(keyOf(thread, 0));
+        if (first == null || first > allKeys) {
             return false;
         }
         for (int index : keys.indexes) {
-            if (counts.containsKey(index)) {
+            if (counts.containsKey(keyOf(thread, index))) {
                 return true;
             }
         }
-        return keys.isAll() || counts.containsKey(KeyBuckets.COUNT);
+        return keys.isAll() || counts.containsKey(allKeys);
     }
 }

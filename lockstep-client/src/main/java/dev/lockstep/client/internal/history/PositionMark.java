@@ -3,11 +3,14 @@ package dev.lockstep.client.internal.history;
 import dev.lockstep.topology.Position;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A point in the command stream of a connection to the primary. Like a future, it is later resolved to a replication position (replication
- * ID and offset), by the next {@code INFO replication} on that connection. Thread-safe.
+ * ID and offset), by the next {@code INFO replication} on that connection. Lock-free.
  *
  * <p>All calls answered between two INFOs share one mark, so a session needs only a reference to remember what it has seen. The position is
  * an upper bound: it may include slightly later writes of other clients.
@@ -35,7 +38,8 @@ public final class PositionMark {
 
     private volatile @Nullable Position position; // written after the two fields above
     private volatile boolean resolved;
-    private @Nullable List<Runnable> callbacks;
+    private final AtomicBoolean resolving = new AtomicBoolean();
+    private final Queue<Runnable> callbacks = new ConcurrentLinkedQueue<>();
 
     public PositionMark(long connectionNumber, long sequence) {
         this.connectionNumber = connectionNumber;
@@ -90,34 +94,31 @@ public final class PositionMark {
     }
 
     private void resolve(@Nullable Position result, boolean justReported, long nowNanos) {
-        List<Runnable> toRun;
-        synchronized (this) {
-            if (resolved) {
-                return;
-            }
-            reported = justReported;
-            reportedAtNanos = nowNanos;
-            position = result;
-            resolved = true;
-            toRun = callbacks;
-            callbacks = null;
+        if (!resolving.compareAndSet(false, true)) {
+            return;
         }
-        if (toRun != null) {
-            toRun.forEach(Runnable::run);
-        }
+        reported = justReported;
+        reportedAtNanos = nowNanos;
+        position = result;
+        resolved = true;
+        runCallbacks();
     }
 
     /** Runs the action once the mark is resolved; immediately if it already is. */
     public void whenResolved(Runnable action) {
-        synchronized (this) {
-            if (!resolved) {
-                if (callbacks == null) {
-                    callbacks = new ArrayList<>();
-                }
-                callbacks.add(action);
-                return;
-            }
+        if (resolved) {
+            action.run();
+            return;
         }
-        action.run();
+        callbacks.add(action);
+        if (resolved) {
+            runCallbacks();
+        }
+    }
+
+    private void runCallbacks() {
+        for (Runnable action = callbacks.poll(); action != null; action = callbacks.poll()) {
+            action.run();
+        }
     }
 }

@@ -1,8 +1,12 @@
 package dev.lockstep.client.internal.history;
 
 import dev.lockstep.topology.Position;
+import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -31,7 +35,9 @@ public final class SessionFloors {
     private final @Nullable SessionFloors joined;
 
     private final boolean shared;
-    private final Map<ShardHistory, ReadFloor> byShard = new ConcurrentHashMap<>();
+    /** Copied on write, since callers and event loops both add to it. */
+    private final AtomicReference<Map<ShardHistory, ReadFloor>> byShard = new AtomicReference<>(Map.of());
+
     private volatile boolean written;
     private volatile boolean tracksPositions;
     private volatile boolean importedToken;
@@ -77,15 +83,26 @@ public final class SessionFloors {
     }
 
     public ReadFloor forShard(ShardHistory shard) {
-        ReadFloor floor = byShard.get(shard);
-        return floor != null
-                ? floor
-                : byShard.computeIfAbsent(shard, history -> history.register(new ReadFloor(this, history)));
+        ReadFloor floor = find(shard);
+        if (floor != null) {
+            return floor;
+        }
+        ReadFloor created = new ReadFloor(this, shard);
+        shard.register(created);
+        return Objects.requireNonNull(update(floors -> floors.putIfAbsent(shard, created)).get(shard));
+    }
+
+    private Map<ShardHistory, ReadFloor> update(Consumer<Map<ShardHistory, ReadFloor>> change) {
+        return byShard.updateAndGet(before -> {
+            Map<ShardHistory, ReadFloor> after = new HashMap<>(before);
+            change.accept(after);
+            return after;
+        });
     }
 
     /** Null if the session has not used the shard. Unlike {@link #forShard}, this registers nothing there. */
     public @Nullable ReadFloor find(ShardHistory shard) {
-        return byShard.get(shard);
+        return Objects.requireNonNull(byShard.get()).get(shard);
     }
 
     /**
@@ -142,6 +159,6 @@ public final class SessionFloors {
     }
 
     void removeShard(ShardHistory shard) {
-        byShard.remove(shard);
+        update(floors -> floors.remove(shard));
     }
 }

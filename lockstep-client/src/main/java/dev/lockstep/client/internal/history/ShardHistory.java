@@ -5,10 +5,14 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
+import java.lang.ref.WeakReference;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
 import java.util.WeakHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -36,8 +40,9 @@ public final class ShardHistory {
     /** The primary's recent positions (replication ID and offset) with their times, for reads with bounded staleness. */
     private final PositionSamples samples = new PositionSamples();
 
-    private final Set<ReadFloor> sessionFloors =
-            Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+    /** Weak, since a session needs no closing. */
+    private final Queue<WeakReference<ReadFloor>> registeredFloors = new ConcurrentLinkedQueue<>();
+
     private volatile @Nullable Lineage lineage;
     /** A replica's lineage, used for reads if the client starts while the shard has no primary. */
     private volatile @Nullable Lineage provisionalLineage;
@@ -87,7 +92,7 @@ public final class ShardHistory {
      * reads on the former primary is unknown.
      */
     public void flagSharedRollback() {
-        List.copyOf(sessionFloors).stream()
+        sessionFloors().stream()
                 .filter(floor -> floor.owner.isShared())
                 .forEach(ReadFloor::flagRollback);
     }
@@ -196,7 +201,7 @@ public final class ShardHistory {
             noReplicationInfo = false;
         }
         try {
-            List.copyOf(sessionFloors).forEach(ReadFloor::rebase);
+            sessionFloors().forEach(ReadFloor::rebase);
             findLosses.accept(next);
         } finally {
             detectingLosses = false;
@@ -209,7 +214,7 @@ public final class ShardHistory {
      */
     public void onSlotExported(ShardHistory importer) {
         if (lineage == null && provisionalLineage != null) {
-            List.copyOf(sessionFloors).stream()
+            sessionFloors().stream()
                     .filter(floor -> floor.requiredPosition(KeyBuckets.ALL) != null)
                     .forEach(floor -> floor.owner.forShard(importer).reportRollback());
         }
@@ -240,9 +245,24 @@ public final class ShardHistory {
         return replicaFloor.onPrimaryConnected(currentMark);
     }
 
-    ReadFloor register(ReadFloor floor) {
-        sessionFloors.add(floor);
-        return floor;
+    void register(ReadFloor floor) {
+        registeredFloors.add(new WeakReference<>(floor));
+    }
+
+    /** Leaves out the floors that a session has discarded, because two of its threads made one at the same time. */
+    private List<ReadFloor> sessionFloors() {
+        List<ReadFloor> floors = new ArrayList<>();
+        for (WeakReference<ReadFloor> reference : registeredFloors) {
+            ReadFloor floor = reference.get();
+            if (floor != null && floor.equals(floor.owner.find(this))) {
+                floors.add(floor);
+            }
+        }
+        return floors;
+    }
+
+    public void forgetEndedSessions() {
+        registeredFloors.removeIf(reference -> reference.refersTo(null));
     }
 
     /**
@@ -250,11 +270,11 @@ public final class ShardHistory {
      * These sessions may have read those keys before the migration.
      */
     public void reportImportLoss(ShardHistory importer) {
-        List.copyOf(sessionFloors)
+        sessionFloors()
                 .forEach(floor -> floor.owner.forShard(importer).reportRollback());
     }
 
     public void onShardRemoved() {
-        List.copyOf(sessionFloors).forEach(floor -> floor.owner.removeShard(this));
+        sessionFloors().forEach(floor -> floor.owner.removeShard(this));
     }
 }

@@ -4,11 +4,16 @@ import dev.lockstep.client.internal.command.InternalCommands;
 import io.lettuce.core.protocol.CommandType;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import org.jspecify.annotations.Nullable;
 
-/** Kills old connections (links) on the server, so that an unanswered write cannot be executed after a later one. Thread-safe. */
+/** Kills old connections (links) on the server, so that an unanswered write cannot be executed after a later one. Lock-free. */
 public final class ConnectionFence {
     /* A write may wait in the socket of a frozen or slow server. If another connection writes the same key meanwhile, the server may
      * execute the old write after the new one, and the old value returns. So before the client sends anything to a process on a new
@@ -19,55 +24,45 @@ public final class ConnectionFence {
      * Without a run ID, nobody knows whether a new connection has reached the same process, and an ID might name a stranger's
      * connection. There is no fence then. */
 
-    /** The map key which records that a write went unanswered on a server without a run ID. */
-    private static final String UNKNOWN_PROCESS = "";
-
+    /** Servers that have gone never get their kill, so the oldest are forgotten. */
     private static final int MAX_PROCESSES = 64;
 
-    /** The connections that still have to be killed, by the run ID of their server. */
-    private final Map<String, Set<LinkIdentity>> unfencedByRunId = new LinkedHashMap<>() {
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<String, Set<LinkIdentity>> eldest) {
-            return size() > MAX_PROCESSES;
-        }
-    };
+    /** The connections that are not known to be dead, oldest first. Each stays until the server has answered its kill. */
+    private final Queue<LinkIdentity> unfenced = new ConcurrentLinkedQueue<>();
 
     /** Remembers that a write on a connection was never answered. */
-    public synchronized void add(LinkIdentity link) {
-        String runId = link.runId();
-        if (runId == null) {
-            unfencedByRunId.put(UNKNOWN_PROCESS, Set.of());
-        } else {
-            unfencedByRunId
-                    .computeIfAbsent(runId, process -> new LinkedHashSet<>())
-                    .add(link);
+    public void add(LinkIdentity link) {
+        if (link.runId() == null) {
+            unfenced.removeIf(earlier -> earlier.runId() == null); // one stands for all
         }
+        unfenced.add(link);
     }
 
     /** Kills the client's former connections to the link's process. The result is false if the server does not allow that. */
     public CompletableFuture<Boolean> killOldConnections(NodeLink link) {
-        String runId = link.identity.runId();
-        Set<LinkIdentity> oldLinks;
-        boolean allIdentified;
-        synchronized (this) {
-            // If the new link or an old one has no run ID, the two may share a server, but no kill is safe. The result
-            // is then false, and the entries concerned are dropped so that this is reported only once.
-            allIdentified = runId == null ? unfencedByRunId.isEmpty() : !unfencedByRunId.containsKey(UNKNOWN_PROCESS);
-            oldLinks = runId == null ? null : unfencedByRunId.remove(runId);
-            unfencedByRunId.keySet().removeIf(process -> runId == null || process.equals(UNKNOWN_PROCESS));
-        }
+        // If the new link or an old one has no run ID, the two may share a server, but no kill is safe. The result
+        // is then false, and the entries concerned are dropped so that this is reported only once.
+        boolean allIdentified = !unfenced.removeIf(former -> link.identity.runId() == null || former.runId() == null);
         CompletableFuture<Boolean> allKilled = CompletableFuture.completedFuture(allIdentified);
-        if (oldLinks != null) {
-            for (LinkIdentity former : oldLinks) {
-                allKilled = allKilled.thenCombine(kill(link, former), Boolean::logicalAnd);
-            }
+        for (LinkIdentity former : new LinkedHashSet<>(unfenced)) {
+            allKilled = allKilled.thenCombine(kill(link, former), Boolean::logicalAnd);
+        }
+        List<@Nullable String> runIds =
+                unfenced.stream().map(LinkIdentity::runId).distinct().toList();
+        if (runIds.size() > MAX_PROCESSES) {
+            unfenced.removeIf(former -> Objects.equals(former.runId(), runIds.get(0)));
         }
         return allKilled;
     }
 
-    private CompletableFuture<Boolean> kill(NodeLink link, LinkIdentity former) {
+    /** Kills one former connection, if it led to the link's process. The result is false if the server does not allow that. */
+    public CompletableFuture<Boolean> kill(NodeLink link, LinkIdentity former) {
+        if (former.runId() == null || !former.runId().equals(link.identity.runId())) {
+            return CompletableFuture.completedFuture(true);
+        }
         LinkIdentity.KillFilter killFilter = former.killFilter();
         if (killFilter == null) {
+            unfenced.remove(former);
             return CompletableFuture.completedFuture(false);
         }
         String peer = killFilter.peer();
@@ -78,12 +73,12 @@ public final class ConnectionFence {
         Attempt.Callback callback = new Attempt.Callback() {
             @Override
             public void onReply(Attempt attempt) {
+                unfenced.removeIf(former::equals);
                 killed.complete(attempt.error() == null); // the usual error is NOPERM
             }
 
             @Override
             public void onConnectionLost() {
-                add(former);
                 killed.completeExceptionally(new IllegalStateException(
                         "The new connection was lost before CLIENT KILL of the previous connection completed"));
             }

@@ -12,15 +12,22 @@ import io.lettuce.core.protocol.RedisCommand;
 import java.util.ArrayDeque;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Delays the calls of one logical connection or batch that would otherwise overtake an earlier one. For example, a pipeline's SET must not
- * reach the primary before a replica has answered the preceding GET. Thread-safe.
+ * reach the primary before a replica has answered the preceding GET. Lock-free.
  *
  * <p>Calls keep their order only within a lane: the replica connections, the primary connection, or a blocking connection. So a pipelined
  * call waits until the calls in another lane have completed. While {@code COMMAND INFO} determines the lane of an unknown command, later
@@ -35,34 +42,30 @@ final class CallQueue {
         BLOCKING
     }
 
+    /** The calls of a pipeline that are under way, all in one lane. */
+    private record InFlight(Lane lane, int count) {}
+
+    private enum EntryState {
+        UNCOUNTED,
+        COUNTED_IN_PIPELINE,
+        COMPLETED
+    }
+
     private final CommandLookup lookup;
     private final Executor executor;
 
-    @GuardedBy("this")
-    private final Queue<Entry> waiting = new ArrayDeque<>();
+    /** An entry stays here until it is sent, so that no later call overtakes it. Only {@link #drain} removes entries. */
+    private final Queue<Entry> waiting = new ConcurrentLinkedQueue<>();
 
-    @GuardedBy("this")
-    private final Set<Entry> blockingInFlight = new HashSet<>();
+    private final ConcurrentMap<Long, Entry> blockingInFlight = new ConcurrentSkipListMap<>();
+    private final AtomicLong blockingSequence = new AtomicLong();
 
-    /** How many calls of a pipeline are under way, all in {@link #lane}. */
-    @GuardedBy("this")
-    private int pipelinedInFlight;
+    /** Null while no call of a pipeline is under way. */
+    private final AtomicReference<@Nullable InFlight> inFlight = new AtomicReference<>();
 
-    @GuardedBy("this")
-    private Lane lane = Lane.PRIMARY;
+    private final AtomicBoolean drainScheduled = new AtomicBoolean();
 
-    /** Whether {@link #drain} is scheduled or running. */
-    @GuardedBy("this")
-    private boolean draining;
-
-    /** The caller of the entry that {@link #drain} removed last. That entry may still be unsent while {@code draining}. */
-    @GuardedBy("this")
-    private @Nullable Thread callerOfDrainedEntry;
-
-    /** Written under the lock. False only while nothing waits and no call of a pipeline runs. */
-    private volatile boolean fastPathDisabled;
-
-    /** @param executor sends the calls that have waited, on a thread that no caller blocks */
+    /** @param executor sends the calls that have waited, on a single thread that no caller blocks */
     CallQueue(CommandLookup lookup, Executor executor) {
         this.lookup = lookup;
         this.executor = executor;
@@ -74,7 +77,8 @@ final class CallQueue {
         // Non-null if the command goes to all shards of a cluster, and these are not known yet.
         CompletableFuture<?> discovery = dispatcher.pendingDiscovery(command, request);
         // Fast path: nothing is queued, and the command needs no lookup and no ordering.
-        if (!fastPathDisabled
+        if (waiting.isEmpty()
+                && inFlight.get() == null
                 && !pipelined
                 && discovery == null
                 && staticTraits.isKnown()
@@ -84,15 +88,12 @@ final class CallQueue {
         }
         CompletableFuture<CommandTraits> traits = traitsOnceRoutable(command, request, staticTraits, discovery);
         Entry entry = new Entry(dispatcher, command, request, traits, pipelined);
-        if (tryAdmit(entry)) {
+        if ((waiting.isEmpty() || mayOvertake(entry)) && tryAdmit(entry)) {
             entry.send();
             return;
         }
         entry.timeoutCall = dispatcher.startTimeout(entry.command, request, staticTraits);
-        synchronized (this) {
-            waiting.add(entry);
-            fastPathDisabled = true;
-        }
+        waiting.add(entry);
         if (!traits.isDone()) {
             traits.thenRun(this::scheduleDrain);
         }
@@ -112,14 +113,10 @@ final class CallQueue {
 
     /** Fails the calls that wait here or block in a server, since an application stops a consumer by closing its connection. */
     void close(CallDispatcher dispatcher) {
-        List<Entry> unsent;
-        List<Entry> sent;
-        synchronized (this) {
-            unsent = List.copyOf(waiting);
-            sent = List.copyOf(blockingInFlight);
-            waiting.clear();
+        for (Entry entry : waiting) {
+            Objects.requireNonNull(entry.timeoutCall).fail(closedException(entry.command));
         }
-        unsent.forEach(entry -> entry.command.completeExceptionally(closedException(entry.command)));
+        List<Entry> sent = List.copyOf(blockingInFlight.values());
         sent.forEach(entry -> entry.command.completeExceptionally(new OutcomeUnknownException(entry.command.getType()
                 + " received no reply before its connection was closed. It may have been executed")));
         if (!sent.isEmpty()) {
@@ -132,105 +129,71 @@ final class CallQueue {
                 + " was not sent. Get a new connection from View.connection()");
     }
 
-    private synchronized boolean tryAdmit(Entry entry) {
-        boolean isFirstInLine = waiting.isEmpty() && !draining;
-        boolean admitted = isLaneAvailable(entry) && (isFirstInLine || mayOvertake(entry));
-        if (admitted) {
-            admit(entry);
-        }
-        return admitted;
-    }
-
     /** Lets other threads' replica reads pass, since a command lookup needs a primary, and so can last for a whole failover. */
-    @GuardedBy("this")
     private boolean mayOvertake(Entry entry) {
-        if (entry.pipelined || !entry.isForReplicas()) {
-            return false;
-        }
-        boolean ownCallIsBeingSent = draining && entry.thread.equals(callerOfDrainedEntry);
-        return !ownCallIsBeingSent && waiting.stream().noneMatch(earlier -> earlier.mustPrecede(entry));
+        return !entry.pipelined
+                && entry.traits.isDone()
+                && entry.isForReplicas()
+                && waiting.stream().noneMatch(earlier -> earlier.mustPrecede(entry));
     }
 
     /** Whether the entry's lane is known, and any pipelined calls in flight are in that same, non-blocking lane. */
-    @GuardedBy("this")
-    private boolean isLaneAvailable(Entry entry) {
-        return entry.traits.isDone() && (pipelinedInFlight == 0 || (lane != Lane.BLOCKING && laneOf(entry) == lane));
+    private static boolean isLaneAvailable(Entry entry, @Nullable InFlight others) {
+        return entry.traits.isDone()
+                && (others == null || (others.lane != Lane.BLOCKING && laneOf(entry, others) == others.lane));
     }
 
     /**
      * Chooses the entry's lane. While pipelined calls are in flight to the primary, a replica read goes there too, so that alternating
      * reads and writes do not need a round trip each.
      */
-    @GuardedBy("this")
-    private Lane laneOf(Entry entry) {
+    private static Lane laneOf(Entry entry, @Nullable InFlight others) {
         if (entry.traits.join().blocks(entry.request)) {
             return Lane.BLOCKING;
         }
-        return entry.isForReplicas() && (pipelinedInFlight == 0 || lane == Lane.REPLICAS)
-                ? Lane.REPLICAS
-                : Lane.PRIMARY;
+        return entry.isForReplicas() && (others == null || others.lane == Lane.REPLICAS) ? Lane.REPLICAS : Lane.PRIMARY;
     }
 
-    @GuardedBy("this")
-    private void admit(Entry entry) {
-        if (laneOf(entry) == Lane.BLOCKING) {
-            blockingInFlight.add(entry);
-        }
-        if (entry.pipelined) {
-            lane = laneOf(entry);
-            entry.countedInPipeline = true;
-            pipelinedInFlight++;
-            fastPathDisabled = true;
-            if (lane == Lane.PRIMARY && entry.traits.join().isRead()) {
-                entry.dispatcher =
-                        entry.dispatcher.withPolicy(entry.dispatcher.policy().withFreshness(Freshness.PRIMARY));
+    private boolean tryAdmit(Entry entry) {
+        while (true) {
+            InFlight others = inFlight.get();
+            if (!isLaneAvailable(entry, others)) {
+                return false;
+            }
+            Lane lane = laneOf(entry, others);
+            if (!entry.pipelined
+                    || inFlight.compareAndSet(others, new InFlight(lane, others == null ? 1 : others.count + 1))) {
+                entry.onAdmitted(lane);
+                return true;
             }
         }
+    }
+
+    private void leavePipeline() {
+        inFlight.updateAndGet(
+                before -> before == null || before.count == 1 ? null : new InFlight(before.lane, before.count - 1));
     }
 
     private void scheduleDrain() {
-        synchronized (this) {
-            if (draining) {
-                return;
-            }
-            dropCompletedHead();
-            draining = mayAdmitHead();
-            if (!draining) {
-                return;
-            }
+        Entry head = waiting.peek();
+        if (head != null
+                && (head.isCompleted() || isLaneAvailable(head, inFlight.get()))
+                && drainScheduled.compareAndSet(false, true)) {
+            executor.execute(this::drain);
         }
-        executor.execute(this::drain);
-    }
-
-    @GuardedBy("this")
-    private void dropCompletedHead() {
-        while (!waiting.isEmpty() && waiting.element().completed) {
-            waiting.remove();
-        }
-        fastPathDisabled = pipelinedInFlight > 0 || !waiting.isEmpty();
-    }
-
-    @GuardedBy("this")
-    private boolean mayAdmitHead() {
-        return !waiting.isEmpty() && isLaneAvailable(waiting.element());
     }
 
     private void drain() {
-        for (Entry entry = admitNext(); entry != null; entry = admitNext()) {
-            entry.send();
+        drainScheduled.set(false);
+        for (Entry head = waiting.peek(); head != null; head = waiting.peek()) {
+            if (!head.isCompleted()) {
+                if (!tryAdmit(head)) {
+                    return;
+                }
+                head.send();
+            }
+            waiting.remove();
         }
-    }
-
-    private synchronized @Nullable Entry admitNext() {
-        dropCompletedHead();
-        draining = mayAdmitHead();
-        if (!draining) {
-            return null;
-        }
-        Entry entry = waiting.remove();
-        callerOfDrainedEntry = entry.thread;
-        admit(entry);
-        return entry;
     }
 
     /** One queued command. */
@@ -247,9 +210,10 @@ final class CallQueue {
         @Nullable
         Call timeoutCall;
 
-        // Under the lock of the queue.
-        boolean countedInPipeline;
-        boolean completed;
+        private final AtomicReference<EntryState> state = new AtomicReference<>(EntryState.UNCOUNTED);
+
+        /** The key in {@code blockingInFlight}; 0 for other commands. */
+        private volatile long blockingId;
 
         Entry(
                 CallDispatcher dispatcher,
@@ -270,7 +234,27 @@ final class CallQueue {
         }
 
         boolean mustPrecede(Entry later) {
-            return !completed && (pipelined || thread.equals(later.thread));
+            return !isCompleted() && (pipelined || thread.equals(later.thread));
+        }
+
+        boolean isCompleted() {
+            return state.get() == EntryState.COMPLETED;
+        }
+
+        /** The command may time out at any moment, so each step is undone if it has. */
+        void onAdmitted(Lane lane) {
+            if (pipelined && !state.compareAndSet(EntryState.UNCOUNTED, EntryState.COUNTED_IN_PIPELINE)) {
+                leavePipeline();
+            }
+            if (lane == Lane.BLOCKING) {
+                blockingId = blockingSequence.incrementAndGet();
+                blockingInFlight.put(blockingId, this);
+                if (isCompleted()) {
+                    blockingInFlight.remove(blockingId);
+                }
+            } else if (pipelined && lane == Lane.PRIMARY && traits.join().isRead()) {
+                dispatcher = dispatcher.withPolicy(dispatcher.policy().withFreshness(Freshness.PRIMARY));
+            }
         }
 
         void send() {
@@ -283,13 +267,11 @@ final class CallQueue {
         }
 
         private void onCompleted() {
-            synchronized (CallQueue.this) {
-                if (countedInPipeline) {
-                    pipelinedInFlight--;
-                    countedInPipeline = false;
-                }
-                completed = true;
-                blockingInFlight.remove(this);
+            if (state.getAndSet(EntryState.COMPLETED) == EntryState.COUNTED_IN_PIPELINE) {
+                leavePipeline();
+            }
+            if (blockingId != 0) {
+                blockingInFlight.remove(blockingId);
             }
             scheduleDrain();
         }

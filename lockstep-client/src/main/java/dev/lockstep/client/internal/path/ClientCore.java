@@ -132,14 +132,16 @@ public final class ClientCore {
     /**
      * Subjects a thread that waits for a connection to the limits of waiting calls. These see only pending calls, so this registers one
      * that is never sent. The future fails if a limit ends the wait. The caller must cancel it afterwards.
+     *
+     * @param shard the shard that the thread waits for; null for the owner of the slot
      */
-    CompletableFuture<?> registerWaitingThread(int slot, CallPolicy waiting) {
+    CompletableFuture<?> registerWaitingThread(int slot, @Nullable ShardRoute shard, CallPolicy waiting) {
         var command = new AsyncCommand<>(InternalCommands.text(CommandType.MULTI));
         if (deadlines.hasLimiter()) {
             // The thread checks its own deadline, so a day stands for none.
             CallPolicy unlimited = waiting.withTimeout(waiting.timeout().remainder(TimeUnit.DAYS.toNanos(1)));
             Call call = new Call(command, EncodedRequest.of(command), CommandTraits.of(command), slot, unlimited, nowNanos());
-            call.setDestination(routes.destination(slot));
+            call.setDestination(shard != null ? shard : routes.destination(slot));
             deadlines.add(call);
         }
         return command;

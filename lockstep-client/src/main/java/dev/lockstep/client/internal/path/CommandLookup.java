@@ -20,6 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -87,7 +88,7 @@ public final class CommandLookup {
 
     private final CallDispatcher primaryDispatcher;
     private final Map<String, Flags> cache = new ConcurrentHashMap<>();
-    private final Map<String, CompletableFuture<Flags>> inFlight = new ConcurrentHashMap<>();
+    private final Map<String, CompletableFuture<Flags>> inFlight = new ConcurrentSkipListMap<>(); // lock-free
 
     CommandLookup(CallDispatcher primaryDispatcher) {
         this.primaryDispatcher = primaryDispatcher;

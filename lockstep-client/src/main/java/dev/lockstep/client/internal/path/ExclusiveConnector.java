@@ -91,7 +91,7 @@ final class ExclusiveConnector {
     /** Checks the deadline itself, since the event loop may be blocked or gone. */
     private void await(CallPolicy policy) {
         boolean interrupted = false;
-        CompletableFuture<?> rejection = core.registerWaitingThread(Math.max(0, slotOfKeys.getAsInt()), policy);
+        CompletableFuture<?> rejection = core.registerWaitingThread(Math.max(0, slotOfKeys.getAsInt()), null, policy);
         rejection.whenComplete((never, failure) -> {
             if (failure instanceof NotSentException) {
                 result.completeExceptionally(
@@ -150,9 +150,9 @@ final class ExclusiveConnector {
         loginId()
                 .thenCompose(loginId -> tryReuse(shard, slot, loginId)
                         ? CompletableFuture.<Void>completedFuture(null)
-                        : shard.context
-                                .opener
-                                .connect(primary)
+                        : CompletableFuture.completedFuture(primary)
+                                // Connecting takes locks of the event loops.
+                                .thenComposeAsync(shard.context.opener::connect, shard.context.scheduler::execute)
                                 .thenAccept(handshake -> onConnected(handshake, shard, slot, loginId)))
                 .whenComplete((done, failure) -> {
                     if (failure != null) {

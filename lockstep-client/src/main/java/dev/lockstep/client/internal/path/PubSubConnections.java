@@ -240,7 +240,7 @@ public final class PubSubConnections {
         long timeoutNanos = core.policy.timeoutNanos();
         long deadlineNanos = scheduler.nowNanos() + timeoutNanos;
         // This future completes only if the thread is rejected because of maxWaitingThreads.
-        CompletableFuture<?> rejection = core.registerWaitingThread(Math.max(0, slot), core.policy);
+        CompletableFuture<?> rejection = core.registerWaitingThread(Math.max(0, slot), null, core.policy);
         try {
             RedisException lastFailure = null;
             for (int attempts = 0; !routes.isClosed(); attempts++) {

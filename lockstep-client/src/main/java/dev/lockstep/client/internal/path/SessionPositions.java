@@ -131,7 +131,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             // would pass from token to token.
             boolean mayCheck = unresolved == null && floor.hasUsedPrimary() && shard.primary.openAddress() != null;
             if (floor.hasUncheckedToken() && (unresolved == PositionMark.UNKNOWN || mayCheck)) {
-                unresolved = floor.checkToken(shard.primary::currentMark);
+                unresolved = floor.checkToken(shard.primary::currentMarkWithoutLock);
             } else if (unresolved == null) {
                 return;
             }
@@ -145,8 +145,8 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         if (mark.position() != null) {
             return;
         }
-        Duration timeout = Duration.ofNanos(core.timeout.nanos());
-        CompletableFuture<?> threadLimitRejection = core.registerWaitingThread(0, shard);
+        Duration timeout = Duration.ofNanos(core.policy.timeoutNanos());
+        CompletableFuture<?> threadLimitRejection = core.registerWaitingThread(0, shard, core.policy);
         CompletableFuture<Void> resolved = new CompletableFuture<>();
         mark.whenResolved(() -> resolved.complete(null));
         threadLimitRejection.whenComplete((never, rejection) -> resolved.complete(null));
@@ -189,7 +189,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             Position position = positionsByLabel.get(labels.get(i));
             if (shard.history.lacksReplicationInfo()) {
                 floors.forShard(shard.history)
-                        .raise(KeyBuckets.ALL, shard.primary.currentMark()); // a near cache must read again
+                        .raise(KeyBuckets.ALL, shard.primary.currentMarkWithoutLock()); // a near cache must read again
             } else if (position != null) {
                 raiseFloor(position, shard);
             } else if (routes.isCluster() && !othersUnseen) {

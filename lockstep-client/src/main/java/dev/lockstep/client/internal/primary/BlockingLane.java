@@ -20,7 +20,9 @@ import dev.lockstep.topology.internal.Causes;
 import io.lettuce.core.protocol.CommandType;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
@@ -50,11 +52,8 @@ public final class BlockingLane implements CallDestination {
 
     private final IdlePool<NodeLink> idle = new IdlePool<>(NodeLink::close);
 
-    @GuardedBy("this")
-    private final Set<NodeLink> links = new LinkedHashSet<>();
-
-    @GuardedBy("this")
-    private boolean closed;
+    private final Queue<NodeLink> links = new ConcurrentLinkedQueue<>();
+    private volatile boolean closed;
 
     public BlockingLane(ShardContext shard, PrimaryLane primary, CallRouter router) {
         this.shard = shard;
@@ -88,7 +87,7 @@ public final class BlockingLane implements CallDestination {
                 && !link.wasClosedLocally()
                 && link.identity.serverId().equals(primary.serverId()));
         if (newest == null) {
-            open(address, call);
+            shard.scheduler.execute(() -> open(address, call)); // connecting takes locks of the event loops
         } else if (shard.scheduler.nowNanos() - newest.idleSinceNanos() < PING_AFTER_IDLE_NANOS) {
             send(call, newest.connection());
         } else {
@@ -150,29 +149,22 @@ public final class BlockingLane implements CallDestination {
 
     /** Registers a new link. If the lane is closed or the primary has changed meanwhile, closes the link and returns false. */
     private boolean register(NodeLink newLink) {
-        synchronized (this) {
-            if (!closed && newLink.identity.serverId().equals(primary.serverId())) {
-                links.add(newLink);
-                return true;
-            }
+        links.add(newLink); // first, so that any later change finds it
+        if (!closed && newLink.identity.serverId().equals(primary.serverId())) {
+            return true;
         }
+        links.remove(newLink);
         newLink.close();
         return false;
     }
 
     /** Closes the links to all processes but this primary. A call on a former primary would wait for pushes that never come. */
     public void onPrimaryConnected(String serverId) {
-        List<NodeLink> toClose;
-        synchronized (this) {
-            toClose = links.stream()
-                    .filter(link -> !link.identity.serverId().equals(serverId))
-                    .toList();
-        }
-        toClose.forEach(NodeLink::close);
+        links.stream().filter(link -> !link.identity.serverId().equals(serverId)).toList().forEach(NodeLink::close);
     }
 
     /** Closes the links whose calls have ended, so that their commands pop nothing more. */
-    public synchronized void closeAbandonedLinks() {
+    public void closeAbandonedLinks() {
         links.forEach(link -> link.execute(() -> closeIfAbandoned(link)));
     }
 
@@ -209,13 +201,11 @@ public final class BlockingLane implements CallDestination {
      * has moved or that it is a replica, and the call then goes to the new owner.
      */
     public void close(boolean shardRemoved) {
-        List<NodeLink> toClose;
-        synchronized (this) {
-            closed = true;
-            toClose = shardRemoved ? List.of() : List.copyOf(links);
-        }
+        closed = true;
         idle.close();
-        toClose.forEach(NodeLink::close);
+        if (!shardRemoved) {
+            links.forEach(NodeLink::close);
+        }
     }
 
     /** Handles a link that carries one call at a time. */
@@ -291,9 +281,7 @@ public final class BlockingLane implements CallDestination {
 
         @Override
         public void onLinkLost(NodeLink link, List<Attempt> unanswered) {
-            synchronized (BlockingLane.this) {
-                links.remove(link);
-            }
+            links.remove(link);
             // Sorts the calls into those that are safe to retry and those that must fail because they may have run.
             RecoveredCalls recovered = RecoveredCalls.of(unanswered, shard);
             if (recovered.needsFence()) {

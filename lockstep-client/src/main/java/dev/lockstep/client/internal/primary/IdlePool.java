@@ -3,12 +3,14 @@ package dev.lockstep.client.internal.primary;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.concurrent.ConcurrentLinkedDeque;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** The idle connections of one kind to one primary. The newest is reused first, so that a surplus expires. Thread-safe. */
+/** The idle connections of one kind to one primary. The newest is reused first, so that a surplus expires. Lock-free. */
 public final class IdlePool<T> {
 
     static final int MAX_SIZE = 512;
@@ -25,31 +27,31 @@ public final class IdlePool<T> {
 
     private final Consumer<T> closer;
 
-    @GuardedBy("this")
-    private final Deque<Idle<T>> idle = new ArrayDeque<>();
+    private final Deque<Idle<T>> idle = new ConcurrentLinkedDeque<>();
+    private final AtomicInteger size = new AtomicInteger();
+    private volatile boolean closed;
 
-    @GuardedBy("this")
-    private boolean closed;
-
-    /** @param closer is called without this pool's lock */
     public IdlePool(Consumer<T> closer) {
         this.closer = closer;
     }
 
     /** Closes the connection if the pool is full or closed. */
     public void offer(T connection, long idleSinceNanos) {
-        synchronized (this) {
-            if (!closed && idle.size() < MAX_SIZE) {
-                idle.push(new Idle<>(connection, idleSinceNanos));
-                return;
-            }
+        if (size.incrementAndGet() > MAX_SIZE) {
+            size.decrementAndGet();
+            closer.accept(connection);
+            return;
         }
-        closer.accept(connection);
+        idle.push(new Idle<>(connection, idleSinceNanos));
+        if (closed) {
+            clear();
+        }
     }
 
     /** Takes the newest usable connection, and closes the unusable ones before it. */
     public @Nullable Idle<T> poll(Predicate<T> isUsable) {
-        for (Idle<T> newest = poll(); newest != null; newest = poll()) {
+        for (Idle<T> newest = idle.poll(); newest != null; newest = idle.poll()) {
+            size.decrementAndGet();
             if (isUsable.test(newest.connection)) {
                 return newest;
             }
@@ -58,21 +60,17 @@ public final class IdlePool<T> {
         return null;
     }
 
-    private synchronized @Nullable Idle<T> poll() {
-        return idle.poll();
-    }
-
     public void evictExpired(long nowNanos) {
-        for (T expired = pollExpired(nowNanos); expired != null; expired = pollExpired(nowNanos)) {
-            closer.accept(expired);
+        for (Idle<T> oldest = idle.peekLast(); oldest != null; oldest = idle.peekLast()) {
+            long timeoutNanos = size.get() > CORE_SIZE ? SURPLUS_TIMEOUT_NANOS : CORE_TIMEOUT_NANOS;
+            if (nowNanos - oldest.idleSinceNanos < timeoutNanos) {
+                return;
+            }
+            if (idle.removeLastOccurrence(oldest)) {
+                size.decrementAndGet();
+                closer.accept(oldest.connection);
+            }
         }
-    }
-
-    private synchronized @Nullable T pollExpired(long nowNanos) {
-        long timeoutNanos = idle.size() > CORE_SIZE ? SURPLUS_TIMEOUT_NANOS : CORE_TIMEOUT_NANOS;
-        return !idle.isEmpty() && nowNanos - idle.getLast().idleSinceNanos >= timeoutNanos
-                ? idle.removeLast().connection
-                : null;
     }
 
     public void clear() {
@@ -80,9 +78,7 @@ public final class IdlePool<T> {
     }
 
     public void close() {
-        synchronized (this) {
-            closed = true;
-        }
+        closed = true;
         clear();
     }
 }

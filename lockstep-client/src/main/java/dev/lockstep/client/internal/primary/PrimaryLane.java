@@ -56,7 +56,7 @@ import org.slf4j.LoggerFactory;
  * transition. A <em>mark</em> is a placeholder for a replication position, which the next INFO resolves.
  *
  * <p><b>Threads.</b> Callers submit, the topology's thread sets the primary, the link's event loop reports replies and loss, and the timer
- * retries. All changes happen under the lane's lock, which {@link #submit} does not take while the open link accepts calls.
+ * retries. All changes happen under the lane's lock, which callers never take.
  *
  * <p><b>When the link is lost,</b> the lane is CONNECTING again. Unanswered calls that were never written or are safe to repeat go ahead of
  * the held calls; the others fail with an unknown outcome. If a write was unanswered, the next link to that server first fences (kills) the
@@ -93,9 +93,8 @@ public final class PrimaryLane {
     @GuardedBy("this")
     private final List<Call> refusedCalls = new ArrayList<>();
 
-    /** The number of the latest attempt to connect. */
-    @GuardedBy("this")
-    private int connectCount;
+    /** The number of the latest attempt to connect. Written under the lock. */
+    private volatile int connectCount;
 
     @GuardedBy("this")
     private int slotDrainCount;
@@ -107,7 +106,7 @@ public final class PrimaryLane {
         this.shard = shard;
         this.owner = owner;
         this.opener = new PrimaryOpener(shard, fence, lastPrimary, this::failRepeatedWrites);
-        this.heldCalls = new HeldCallQueue(new HeldCallLimits(limits));
+        this.heldCalls = new HeldCallQueue(new HeldCallLimits(limits), this::tryBypass);
         this.holdingSinceNanos = shard.scheduler.nowNanos();
     }
 
@@ -116,6 +115,7 @@ public final class PrimaryLane {
         LaneDecision decision = LaneDecision.of(state, event);
         if (state == State.OPEN && decision.next() != State.OPEN) {
             open = null;
+            heldCalls.hold();
             holdingSinceNanos = shard.scheduler.nowNanos();
         }
         state = decision.next();
@@ -133,7 +133,7 @@ public final class PrimaryLane {
                 proxyRefusals.release();
                 heldCalls.addFirst(refusedCalls);
                 refusedCalls.clear();
-                heldCalls.drain(primary::send);
+                heldCalls.release(primary::send);
                 open = primary;
             }
             case SUSPECT ->
@@ -172,9 +172,16 @@ public final class PrimaryLane {
 
     /** Sends the call, or holds it until there is a primary. */
     public void submit(Call call) {
-        PrimaryLink primary = open;
-        if (primary == null || !primary.send(call)) {
-            hold(call);
+        HeldCallQueue.Outcome outcome = heldCalls.submit(call);
+        if (outcome instanceof HeldCallQueue.Outcome.Rejected rejected) {
+            refuse(call, "there is no primary, and " + rejected.reason());
+        } else if (outcome == HeldCallQueue.Outcome.Accepted.HELD) {
+            if (!call.isReplicaRead() || !call.replicaRead().wasRerouted()) {
+                shard.counters.callsHeld.increment();
+            }
+            if (state == State.BACKEND_DOWN) {
+                shard.scheduler.schedule(0, this::sendBypassingCalls);
+            }
         }
     }
 
@@ -186,23 +193,15 @@ public final class PrimaryLane {
         }
     }
 
-    private synchronized void hold(Call call) {
-        PrimaryLink primary = state == State.BACKEND_DOWN && proxyRefusals.tryBypass(call) ? current : open;
-        if (primary != null && primary.send(call)) {
-            return; // the lane has opened meanwhile, or holds only other keys
-        }
-        switch (state) {
-            case REMOVED -> owner.forwardToSlotOwner(call);
-            case CLOSED -> refuse(call, "this Lockstep instance is closed");
-            default -> {
-                String rejection = heldCalls.add(call);
-                if (rejection != null) {
-                    refuse(call, "there is no primary, and " + rejection);
-                } else if (!call.isReplicaRead() || !call.replicaRead().wasRerouted()) {
-                    shard.counters.callsHeld.increment();
-                }
-            }
-        }
+    private synchronized void sendBypassingCalls() {
+        heldCalls.takeArrivals();
+    }
+
+    /** Sends the call ahead of the held ones if it avoids a proxy's unavailable backend. */
+    private boolean tryBypass(Call call) {
+        return state == State.BACKEND_DOWN
+                && proxyRefusals.tryBypass(call)
+                && requireCurrent().send(call);
     }
 
     /** Fails the call on the timer thread, since the application's callbacks must not run under a lock. */
@@ -247,7 +246,8 @@ public final class PrimaryLane {
     @GuardedBy("this")
     private void connect() {
         NodeAddress address = Objects.requireNonNull(target.address);
-        int number = ++connectCount;
+        int number = connectCount + 1;
+        connectCount = number;
         PrimaryLinkHandler handler = new PrimaryLinkHandler(this, shard, owner, number);
         opener.open(address, handler).whenComplete((link, failure) -> {
             PrimaryLink opened = link == null ? null : new PrimaryLink(link, handler, shard);
@@ -438,6 +438,24 @@ public final class PrimaryLane {
         return current != null ? requireCurrent().acquireMark() : lastPrimary.addNextPrimaryMark(markBetweenLinks());
     }
 
+    /** As {@link #currentMark}, for the threads of callers. */
+    @SuppressWarnings("ReferenceEquality")
+    public PositionMark currentMarkWithoutLock() {
+        int linkNumber = connectCount;
+        PrimaryLink primary = current;
+        PositionMark mark = primary == null ? null : primary.acquireMark();
+        if (mark != null && primary == current) {
+            return mark;
+        }
+        // A later link may be connecting already, so this sorts before its marks.
+        PositionMark deferred = new PositionMark(linkNumber - 1, Long.MAX_VALUE);
+        shard.scheduler.schedule(0, () -> {
+            PositionMark actual = currentMark();
+            actual.whenResolved(() -> deferred.resolveFrom(actual));
+        });
+        return deferred;
+    }
+
     /** A mark that covers everything that this process has executed, on any connection; null if another process is the primary. */
     public synchronized @Nullable PositionMark currentMarkOn(String serverId) {
         if (current != null) {
@@ -523,11 +541,11 @@ public final class PrimaryLane {
     }
 
     /** Fences another connection to the primary, which has ended with an unanswered write. */
-    public synchronized void fence(LinkIdentity other) {
+    public void fence(LinkIdentity other) {
         fence.add(other);
-        NodeLink link = openLink();
+        NodeLink link = currentLink(); // a later link fences before it sends calls
         if (link != null) {
-            fence.killOldConnections(link);
+            fence.kill(link, other);
         }
     }
 
@@ -547,7 +565,8 @@ public final class PrimaryLane {
         NodeLink link;
         synchronized (this) {
             transition(removingShard ? Event.REMOVE : Event.CLOSE);
-            stranded = heldCalls.removeAll();
+            stranded = removingShard ? List.of() : heldCalls.removeAll();
+            heldCalls.release(this::forwardOrRefuse);
             link = currentLink();
         }
         stranded.forEach(this::forwardOrAbort);
@@ -558,9 +577,13 @@ public final class PrimaryLane {
         }
     }
 
-    /** Closes a lane that has never had a link, and forwards its calls under the lock, so that no later call overtakes them. */
-    public synchronized void handOver() {
-        close(true);
+    private boolean forwardOrRefuse(Call call) {
+        if (state == State.REMOVED) {
+            owner.forwardToSlotOwner(call);
+        } else {
+            refuse(call, "this Lockstep instance is closed");
+        }
+        return true;
     }
 
     private void forwardOrAbort(Call call) {

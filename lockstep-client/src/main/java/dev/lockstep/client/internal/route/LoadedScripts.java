@@ -4,6 +4,7 @@ import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.runtime.RecentValues;
 import io.lettuce.core.protocol.CommandType;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
@@ -17,12 +18,7 @@ import java.util.Map;
 final class LoadedScripts {
 
     private static final int MAX_SCRIPTS = 1024;
-    private final Map<String, String> bodyBySha = new LinkedHashMap<>(16, 0.75f, true) {
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<String, String> eldest) {
-            return size() > MAX_SCRIPTS;
-        }
-    };
+    private final RecentValues<String> bodyBySha = new RecentValues<>(MAX_SCRIPTS);
 
     /** Remembers the script of a SCRIPT LOAD, and ignores other SCRIPT commands. */
     void recordIfLoad(Call call) {
@@ -31,19 +27,12 @@ final class LoadedScripts {
             return;
         }
         String body = arguments.get(1);
-        String sha = sha1(body.getBytes(StandardCharsets.ISO_8859_1));
-        synchronized (this) {
-            bodyBySha.put(sha, body);
-        }
+        bodyBySha.put(sha1(body.getBytes(StandardCharsets.ISO_8859_1)), body);
     }
 
     /** Loads all scripts into a new primary, before any call reaches it. */
     void loadInto(NodeLink link) {
-        List<String> bodies;
-        synchronized (this) {
-            bodies = List.copyOf(bodyBySha.values());
-        }
-        for (String body : bodies) {
+        for (String body : bodyBySha.values()) {
             link.send(InternalCommands.text(CommandType.SCRIPT, "LOAD", body), Attempt.IGNORE_REPLY);
         }
     }

@@ -1,6 +1,7 @@
 package dev.lockstep.client.internal.route;
 
 import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.runtime.RecentValues;
 import dev.lockstep.client.lettuce.Recording;
 import io.lettuce.core.ScanCursor;
 import io.lettuce.core.output.CommandOutput;
@@ -20,12 +21,7 @@ final class ScanCursors {
 
     private static final int MAX_CURSORS = 4096;
 
-    private final Map<String, String> serverIdByCursor = new LinkedHashMap<>() {
-        @Override
-        protected boolean removeEldestEntry(Map.Entry<String, String> eldest) {
-            return size() > MAX_CURSORS;
-        }
-    };
+    private final RecentValues<String> serverIdByCursor = new RecentValues<>(MAX_CURSORS);
 
     /** Binds the call to the process that gave its cursor. {@code shard} distinguishes the SCAN cursors of different shards. */
     void bindToServer(Call call, String shard) {
@@ -33,7 +29,7 @@ final class ScanCursors {
         int cursorIndex = hasKey(call) ? 1 : 0;
         String cursor = arguments.size() > cursorIndex ? arguments.get(cursorIndex) : "0";
         if (!cursor.equals("0") && call.pinnedServerId() == null) {
-            call.pinTo(serverIdOf(cursorKey(call, shard, cursor)));
+            call.pinTo(serverIdByCursor.get(cursorKey(call, shard, cursor)));
         }
     }
 
@@ -47,17 +43,11 @@ final class ScanCursors {
         return call.name() + '\n' + scanned + '\n' + cursor;
     }
 
-    private synchronized @Nullable String serverIdOf(String cursorKey) {
-        return serverIdByCursor.get(cursorKey);
-    }
-
     /** Remembers the process that gave the cursor in the call's reply. */
     void recordCursor(Call call, String shard, String serverId) {
         String cursor = cursorOf(call.command.getOutput());
         if (!cursor.equals("0")) {
-            synchronized (this) {
-                serverIdByCursor.put(cursorKey(call, shard, cursor), serverId);
-            }
+            serverIdByCursor.put(cursorKey(call, shard, cursor), serverId);
         }
     }
 

@@ -180,7 +180,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         ReadFloor floor = call.floor(history);
         // A position from another session's token is validated against the primary when the session first reads here.
         if (floor.hasUncheckedToken() && primary.openAddress() != null) {
-            floor.checkToken(primary::currentMark);
+            floor.checkToken(primary::currentMarkWithoutLock);
         }
         // A read must not overtake its own thread's unanswered write, and so follows it to the primary. A near cache's
         // read (cacheFill) prefers the CLIENT TRACKING connection.
@@ -510,6 +510,7 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     /** One thread must call this method once a second. */
     public void tick() {
         replicas.measure();
+        history.forgetEndedSessions();
         blocking.evictIdle();
         history.migratedKeys.evictExpired(context.scheduler.nowNanos());
         idleExclusives.evictExpired(context.scheduler.nowNanos());

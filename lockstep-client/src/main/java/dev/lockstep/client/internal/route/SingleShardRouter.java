@@ -48,7 +48,7 @@ final class SingleShardRouter implements Router {
     void retire() {
         retired = true;
         for (ShardRoute shard : shards) {
-            shard.primary.handOver();
+            shard.primary.close(true); // first, since its calls are the oldest
             shard.close(true);
         }
     }

@@ -4,6 +4,7 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.CallDestination;
 import dev.lockstep.client.internal.call.HeldCallQueue;
+import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -30,13 +31,12 @@ final class SlotHandoff implements CallDestination {
     private final SlotRoutes routes;
 
     @GuardedBy("this")
-    private final HeldCallQueue returned;
+    private final List<Call> returned = new ArrayList<>();
 
-    @GuardedBy("this")
     private final HeldCallQueue waiting;
 
-    @GuardedBy("this")
-    private @Nullable ShardRoute target;
+    /** Written under the lock, which callers never take. */
+    private volatile @Nullable ShardRoute target;
 
     @GuardedBy("this")
     private boolean drained;
@@ -53,29 +53,21 @@ final class SlotHandoff implements CallDestination {
         this.owner = source;
         this.routes = routes;
         this.reason = reason;
-        this.returned = new HeldCallQueue(routes.handoffLimits);
         this.waiting = new HeldCallQueue(routes.handoffLimits);
         this.drained = source == null;
     }
 
     @Override
     public void submit(Call call) {
-        ShardRoute newOwner;
-        String refusal = null;
-        synchronized (this) {
-            newOwner = releasedTo;
-            if (newOwner == null) {
-                call.setDestination(this);
-                // The call fails if the slot has no owner and the policy is to fail, or if the queue is full. add()
-                // returns null on success.
-                refusal = target == null && routes.refusesUncovered(slot) ? waitReason() : waiting.add(call);
-            }
+        call.setDestination(this);
+        if (target == null && routes.refusesUncovered(slot)) {
+            call.refuse(waitReason());
+            return;
         }
-        if (newOwner != null) {
-            newOwner.submit(call);
-        } else if (refusal != null) {
-            call.refuse(refusal);
-        } else {
+        HeldCallQueue.Outcome outcome = waiting.submit(call);
+        if (outcome instanceof HeldCallQueue.Outcome.Rejected rejected) {
+            call.refuse(rejected.reason());
+        } else if (outcome == HeldCallQueue.Outcome.Accepted.HELD) {
             routes.environment.events().counters().callsHeld.increment();
         }
     }
@@ -85,7 +77,8 @@ final class SlotHandoff implements CallDestination {
         synchronized (this) {
             if (releasedTo == null) {
                 call.setDestination(this);
-                returned.addLast(call);
+                call.markHeld();
+                returned.add(call);
                 return;
             }
         }
@@ -106,11 +99,11 @@ final class SlotHandoff implements CallDestination {
     }
 
     /** Whether the shard is the slot's former or next owner, and so may still get calls. */
-    synchronized boolean refersTo(ShardRoute shard) {
+    boolean refersTo(ShardRoute shard) {
         return shard.equals(source) || shard.equals(target);
     }
 
-    synchronized boolean hasTarget() {
+    boolean hasTarget() {
         return target != null;
     }
 
@@ -143,9 +136,9 @@ final class SlotHandoff implements CallDestination {
             if (next != source) {
                 routes.reassign(this, next);
             }
-            // Under the lock, so that no new call overtakes those that have waited.
-            returned.drain(call -> forward(call, next));
-            waiting.drain(call -> forward(call, next));
+            waiting.addFirst(returned);
+            returned.clear();
+            waiting.release(call -> forward(call, next));
             releasedTo = next;
         }
         routes.finishHandoff(this);
@@ -168,14 +161,14 @@ final class SlotHandoff implements CallDestination {
     }
 
     synchronized void removeCompleted() {
-        returned.removeDone();
+        returned.removeIf(Call::isDone);
         waiting.removeDone();
     }
 
     /** Removes and returns all calls. */
     synchronized List<Call> close() {
-        List<Call> remaining = returned.removeAll();
-        remaining.addAll(waiting.removeAll());
-        return remaining;
+        waiting.addFirst(returned);
+        returned.clear();
+        return waiting.removeAll();
     }
 }

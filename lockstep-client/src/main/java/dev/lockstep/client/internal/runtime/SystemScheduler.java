@@ -3,22 +3,12 @@ package dev.lockstep.client.internal.runtime;
 import dev.lockstep.topology.internal.StallAwareTimeout;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 
 /** The system's clock, and the two threads that a client has besides its event loops. */
 public final class SystemScheduler implements Scheduler, AutoCloseable {
 
-    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(task -> {
-        Thread thread = new Thread(task, "lockstep-client-timer");
-        thread.setDaemon(true);
-        return thread;
-    });
-    private final ExecutorService callQueueExecutor =
-            Executors.newSingleThreadExecutor(new DefaultThreadFactory("lockstep-call-queues", true));
+    private final TimerThread timer = new TimerThread(task -> new Thread(task, "lockstep-client-timer"), System::nanoTime);
+    private final TimerThread worker = new TimerThread(new DefaultThreadFactory("lockstep-client-worker"), System::nanoTime);
 
     @Override
     public long nowNanos() {
@@ -27,20 +17,12 @@ public final class SystemScheduler implements Scheduler, AutoCloseable {
 
     @Override
     public void schedule(long delayNanos, Runnable action) {
-        try {
-            timer.schedule(action, delayNanos, TimeUnit.NANOSECONDS);
-        } catch (RejectedExecutionException closed) {
-            // Closing the client ends all calls.
-        }
+        timer.schedule(delayNanos, action);
     }
 
     @Override
     public void execute(Runnable action) {
-        try {
-            callQueueExecutor.execute(action);
-        } catch (RejectedExecutionException closed) {
-            // Closing the client ends all calls.
-        }
+        worker.schedule(0, action);
     }
 
     @Override
@@ -54,7 +36,7 @@ public final class SystemScheduler implements Scheduler, AutoCloseable {
 
     @Override
     public void close() {
-        timer.shutdownNow();
-        callQueueExecutor.shutdown();
+        timer.close();
+        worker.close();
     }
 }

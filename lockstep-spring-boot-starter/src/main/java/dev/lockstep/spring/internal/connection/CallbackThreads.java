@@ -4,7 +4,7 @@ import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.lettuce.core.pubsub.api.reactive.RedisPubSubReactiveCommands;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import java.util.List;
-import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.LinkedTransferQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -90,8 +90,9 @@ public final class CallbackThreads {
 
     /** Needs no shutdown, since the thread ends when idle. So it also delivers the failures of a client that is closing. */
     private static Scheduler newThread() {
+        // The queue is lock-free, so that no subscriber delays an event loop.
         ThreadPoolExecutor executor = new ThreadPoolExecutor(
-                1, 1, IDLE_SECONDS, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), CallbackThread::new);
+                1, 1, IDLE_SECONDS, TimeUnit.SECONDS, new LinkedTransferQueue<>(), CallbackThread::new);
         executor.allowCoreThreadTimeOut(true);
         return Schedulers.fromExecutor(executor);
     }
