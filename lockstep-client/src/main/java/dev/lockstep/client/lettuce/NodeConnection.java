@@ -80,6 +80,11 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
     }
 
     @Override
+    public boolean wasClosedByPeer() {
+        return writer.wasClosedByPeer();
+    }
+
+    @Override
     public void onLoss(Runnable hook) {
         if (lost) {
             hook.run();

@@ -50,6 +50,7 @@ final class NodeWriter implements RedisChannelWriter {
     // Confined to the event loop.
     private boolean inTransaction;
     private boolean writeFailed;
+    private @Nullable SocketObserver observer;
     private @Nullable RedisCommand<?, ?, ?> waitingAuth;
 
     NodeWriter(DefaultEndpoint endpoint) {
@@ -177,14 +178,13 @@ final class NodeWriter implements RedisChannelWriter {
     void onRead(Runnable hook) {
         Channel channel = channel();
         if (channel != null) {
-            channel.pipeline().addFirst(new ChannelInboundHandlerAdapter() {
-                @Override
-                public void channelRead(ChannelHandlerContext context, Object message) {
-                    hook.run();
-                    context.fireChannelRead(message);
-                }
-            });
+            observer = new SocketObserver(hook);
+            channel.pipeline().addFirst(observer);
         }
+    }
+
+    boolean wasClosedByPeer() {
+        return observer != null && observer.wasClosedByPeer() && !writeFailed;
     }
 
     EventLoop eventLoop() {

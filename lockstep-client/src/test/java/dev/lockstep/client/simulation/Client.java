@@ -125,6 +125,7 @@ final class Client {
                 Duration.ofMillis(50),
                 OnUncovered.WAIT,
                 false,
+                null,
                 Limits.UNLIMITED,
                 false);
         Learns learns = world.oneIn(2, "listener")

@@ -21,7 +21,7 @@ final class Fleet {
 
     private static final long SECOND = 1000 * World.MILLIS;
     private static final Limits LIMITS =
-            new Limits(1000, 1 << 20, 1 << 20, Duration.ofMillis(50), OnUncovered.WAIT, false, Limits.UNLIMITED, false);
+            new Limits(1000, 1 << 20, 1 << 20, Duration.ofMillis(50), OnUncovered.WAIT, false, null, Limits.UNLIMITED, false);
 
     enum Outage {
         PRIMARY_DIES("The primary dies, and the replicas can be reached", false),

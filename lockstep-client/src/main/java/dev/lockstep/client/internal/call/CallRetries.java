@@ -1,33 +1,39 @@
 package dev.lockstep.client.internal.call;
 
 import dev.lockstep.topology.internal.ErrorReplies;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What became of a call's earlier attempts.
  *
- * @param maybeApplied whether a write was sent and never answered
+ * @param unansweredBy the ID of the last server that got this write and never answered; null if there is none
  * @param redirects how often a cluster node has answered with MOVED, ASK, TRYAGAIN or CLUSTERDOWN
  * @param proxyDisconnects how often a proxy has closed the connection while the call was in flight
  * @param tooSlowForProxy whether a proxy's backend has left this read unanswered while it answered other calls
  */
-public record CallRetries(boolean maybeApplied, int redirects, int proxyDisconnects, boolean tooSlowForProxy) {
+public record CallRetries(@Nullable String unansweredBy, int redirects, int proxyDisconnects, boolean tooSlowForProxy) {
 
-    static final CallRetries NONE = new CallRetries(false, 0, 0, false);
+    static final CallRetries NONE = new CallRetries(null, 0, 0, false);
 
-    public CallRetries afterUnansweredWrite() {
-        return new CallRetries(true, redirects, proxyDisconnects, tooSlowForProxy);
+    /** Whether an earlier attempt may have run. */
+    public boolean maybeApplied() {
+        return unansweredBy != null;
+    }
+
+    public CallRetries afterUnansweredWrite(String serverId) {
+        return new CallRetries(serverId, redirects, proxyDisconnects, tooSlowForProxy);
     }
 
     public CallRetries afterRedirect() {
-        return new CallRetries(maybeApplied, redirects + 1, proxyDisconnects, tooSlowForProxy);
+        return new CallRetries(unansweredBy, redirects + 1, proxyDisconnects, tooSlowForProxy);
     }
 
     public CallRetries afterProxyDisconnect() {
-        return new CallRetries(maybeApplied, redirects, proxyDisconnects + 1, tooSlowForProxy);
+        return new CallRetries(unansweredBy, redirects, proxyDisconnects + 1, tooSlowForProxy);
     }
 
     public CallRetries afterSlowRead() {
-        return new CallRetries(maybeApplied, redirects, proxyDisconnects, true);
+        return new CallRetries(unansweredBy, redirects, proxyDisconnects, true);
     }
 
     /**

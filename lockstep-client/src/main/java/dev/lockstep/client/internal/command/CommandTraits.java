@@ -35,7 +35,9 @@ public record CommandTraits(
         UNREPEATABLE_READ,
         /** One step of an iteration whose cursor is valid on one process only. */
         SCAN,
-        /** A write that is safe to retry: a second execution leaves the same data, and the caller can use its reply. */
+        /** A write that is safe to retry anywhere, since it undoes no other client's change. */
+        IDEMPOTENT_WRITE,
+        /** A write that is safe to retry after a failover: a second execution leaves the same data, and gives the same reply. */
         REPEATABLE_WRITE,
         /** A REPEATABLE_WRITE only with certain arguments: see {@link #isRepeatable}. */
         SET,
@@ -90,8 +92,10 @@ public record CommandTraits(
         add(Access.UNREPEATABLE_READ, "CLUSTERSCAN FT.AGGREGATE FT.CURSOR FT.HYBRID");
         add(Access.SCAN, "SCAN HSCAN SSCAN ZSCAN");
         // A repeated XACK may reply 0. Its caller only needs the effect, and an error would stop a stream listener.
-        addSingleKey(Access.REPEATABLE_WRITE, "SETEX PSETEX HMSET SETRANGE XACK");
-        add(Access.REPEATABLE_WRITE, "MSET PFMERGE CONFIG");
+        addSingleKey(Access.IDEMPOTENT_WRITE, "XACK");
+        add(Access.IDEMPOTENT_WRITE, "CONFIG");
+        addSingleKey(Access.REPEATABLE_WRITE, "SETEX PSETEX HMSET SETRANGE");
+        add(Access.REPEATABLE_WRITE, "MSET PFMERGE");
         addSingleKey(Access.SET, "SET EXPIREAT PEXPIREAT");
         addSingleKey(
                 Access.WRITE,
@@ -250,7 +254,12 @@ public record CommandTraits(
                             && Set.of("EX", "PX", "EXAT", "PXAT")
                                     .contains(arguments.get(2).toUpperCase(Locale.ROOT)));
         }
-        return isRead() || access == Access.REPEATABLE_WRITE;
+        return isRepeatableOnSameServer() || access == Access.REPEATABLE_WRITE;
+    }
+
+    /** Whether a second execution is harmless even after other clients have used what the first one wrote. */
+    public boolean isRepeatableOnSameServer() {
+        return isRead() || access == Access.IDEMPOTENT_WRITE;
     }
 
     /** Whether {@link #blocks} holds for some arguments. */

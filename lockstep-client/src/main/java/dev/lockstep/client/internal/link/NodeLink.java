@@ -201,6 +201,16 @@ public final class NodeLink implements Call.QueuingLink {
         return closing.get();
     }
 
+    /** Whether the other side has closed the connection in order, so that all that it had sent has arrived. Only for the event loop. */
+    public boolean wasClosedByServer() {
+        return connection.wasClosedByPeer();
+    }
+
+    /** When bytes last arrived. Only for the event loop. */
+    public long lastReadAtNanos() {
+        return lastReadAtNanos;
+    }
+
     /** Closes the connection as soon as all replies have arrived or it becomes unresponsive. */
     public void closeGracefully() {
         closeGracefully(0, false);

@@ -96,6 +96,12 @@ public final class ShardContext {
         return node != null && node.reachable();
     }
 
+    /** Whether the link's own server process answers the topology. */
+    public boolean isReachable(NodeLink link) {
+        Node node = nodeAt(link.address);
+        return node != null && node.reachable() && node.runId() != null && node.runId().equals(link.identity.runId());
+    }
+
     /** Whether the topology has a node at this address that does not answer. */
     public boolean isUnreachable(NodeAddress address) {
         Node node = nodeAt(address);

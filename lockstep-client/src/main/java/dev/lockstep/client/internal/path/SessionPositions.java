@@ -154,7 +154,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         shard.primary.trackPositionEagerly();
         core.environment.scheduler().await(resolved, timeout.toNanos());
         String limit = threadLimitRejection.isDone()
-                ? "because too many threads (maxWaitingThreads) were waiting for the shard"
+                ? "before a limit (maxWaitingThreads or timeoutWithoutFailover) ended the wait"
                 : "within " + timeout.toMillis() + " ms";
         threadLimitRejection.cancel(false);
         if (mark.position() == null && !shard.history.lacksReplicationInfo()) {

@@ -212,6 +212,7 @@ public final class BlockingLane implements CallDestination {
     private final class BlockingHandler implements NodeLink.Handler {
 
         private final DeliveryCheck delivery = new DeliveryCheck(shard);
+        private final PausedWriteCheck pausedWrites = new PausedWriteCheck(shard);
 
         @Override
         public void beforeWrite(List<Attempt> batch, NodeLink link, long nowNanos) {
@@ -266,6 +267,7 @@ public final class BlockingLane implements CallDestination {
         public void onUnresponsive(NodeLink link, long durationNanos) {
             // A long wait is normal here. But after the call's timeout, the command must not pop anything.
             closeIfAbandoned(link);
+            pausedWrites.onUnresponsive(link, durationNanos);
             if (delivery.hasFailed(link.address)) {
                 link.close();
             }
@@ -277,18 +279,20 @@ public final class BlockingLane implements CallDestination {
         }
 
         @Override
-        public void onResponsive(NodeLink link) {}
+        public void onResponsive(NodeLink link) {
+            pausedWrites.onResponsive();
+        }
 
         @Override
         public void onLinkLost(NodeLink link, List<Attempt> unanswered) {
             links.remove(link);
-            // Sorts the calls into those that are safe to retry and those that must fail because they may have run.
-            RecoveredCalls recovered = RecoveredCalls.of(unanswered, shard);
+            pausedWrites.recover(link, unanswered, recovered -> {
             if (recovered.needsFence()) {
                 primary.fence(link.identity);
             }
             recovered.outcomeUnknown().forEach(call -> call.abort("before its connection was lost", ""));
             recovered.toRetry().forEach(BlockingLane.this::retry);
+            });
         }
     }
 }

@@ -82,7 +82,7 @@ final class HalfOpenCheck {
         // retransmission, so an old connection may stay silent for as long as the outage lasted.
         long retransmittedNanos =
                 Math.min(2 * outageNanos + RETRANSMISSION_MARGIN_NANOS, shard.keepAliveTimeoutNanos());
-        if (unresponsiveNanos < retransmittedNanos && unanswered.stream().anyMatch(LossOutcome::failsIfLost)) {
+        if (unresponsiveNanos < retransmittedNanos && unanswered.stream().anyMatch(LossOutcome::failsAtReconnect)) {
             return false;
         }
         if (probeSucceededAtNanos != null) {

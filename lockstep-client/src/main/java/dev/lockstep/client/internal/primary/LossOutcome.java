@@ -2,6 +2,7 @@ package dev.lockstep.client.internal.primary;
 
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.link.Attempt;
+import java.util.Objects;
 
 /**
  * What to do with an unanswered call when its connection to the primary is lost: a pure function.
@@ -12,7 +13,7 @@ import dev.lockstep.client.internal.link.Attempt;
 enum LossOutcome {
     /** The call is retried before all queued calls. No server has executed it, or it is a read. */
     SEND_AGAIN,
-    /** The same, with a fence. If the call then times out, its outcome is unknown. */
+    /** The same, with a fence. Its outcome is unknown if it then times out, or must not run twice on the next link's server. */
     FENCE_AND_REPEAT,
     /** The call fails with an {@code OutcomeUnknownException}, since it may have run and must not run twice. */
     FENCE_AND_FAIL,
@@ -44,13 +45,17 @@ enum LossOutcome {
         return kind == Kind.REPEATABLE_WRITE ? FENCE_AND_REPEAT : FENCE_AND_FAIL;
     }
 
-    static LossOutcome of(Attempt attempt, Call call) {
-        return of(kindOf(call), attempt.mayHaveBeenSent(), call.isDone());
+    static LossOutcome of(Call call, boolean mayHaveRun) {
+        return of(kindOf(call), mayHaveRun, call.isDone());
     }
 
-    /** Whether this call, which is written and unanswered, cannot be sent again. */
-    static boolean failsIfLost(Call call) {
-        return kindOf(call) == Kind.OTHER_WRITE;
+    static boolean failsIfLost(Attempt attempt) {
+        return of(Objects.requireNonNull(attempt.call), attempt.mayHaveBeenSent()) == FENCE_AND_FAIL;
+    }
+
+    /** Whether this call, which is written and unanswered, cannot be sent to the same server again. */
+    static boolean failsAtReconnect(Call call) {
+        return !call.traits.isRepeatableOnSameServer();
     }
 
     private static Kind kindOf(Call call) {

@@ -60,7 +60,7 @@ import org.slf4j.LoggerFactory;
  *
  * <p><b>When the link is lost,</b> the lane is CONNECTING again. Unanswered calls that were never written or are safe to repeat go ahead of
  * the held calls; the others fail with an unknown outcome. If a write was unanswered, the next link to that server first fences (kills) the
- * old connection, so that the write cannot run late. If the server forbids that, the write is not repeated.
+ * old connection, so that the write cannot run late. A write that could undo another client's is repeated only on another server.
  */
 public final class PrimaryLane {
 
@@ -93,8 +93,12 @@ public final class PrimaryLane {
     @GuardedBy("this")
     private final List<Call> refusedCalls = new ArrayList<>();
 
-    /** The number of the latest attempt to connect. Written under the lock. */
-    private volatile int connectCount;
+    /** The number of the latest attempt to connect. */
+    @GuardedBy("this")
+    private int connectCount;
+
+    /** That number for the last link that was lost. */
+    private volatile int lostLinkNumber;
 
     @GuardedBy("this")
     private int slotDrainCount;
@@ -246,8 +250,7 @@ public final class PrimaryLane {
     @GuardedBy("this")
     private void connect() {
         NodeAddress address = Objects.requireNonNull(target.address);
-        int number = connectCount + 1;
-        connectCount = number;
+        int number = ++connectCount;
         PrimaryLinkHandler handler = new PrimaryLinkHandler(this, shard, owner, number);
         opener.open(address, handler).whenComplete((link, failure) -> {
             PrimaryLink opened = link == null ? null : new PrimaryLink(link, handler, shard);
@@ -324,8 +327,7 @@ public final class PrimaryLane {
         transition(Event.REPAIR_DUE);
     }
 
-    void onLinkLost(NodeLink source, List<Attempt> unanswered) {
-        RecoveredCalls recovered = RecoveredCalls.of(unanswered, shard);
+    void onLinkLost(NodeLink source, RecoveredCalls recovered) {
         List<Call> stranded;
         synchronized (this) {
             if (recovered.needsFence()) {
@@ -340,6 +342,7 @@ public final class PrimaryLane {
             stranded = isClosed() ? heldCalls.removeAll() : List.of();
             if (source == currentLink()) {
                 lastPrimary.onLinkLost(requireCurrent().handler());
+                lostLinkNumber = connectCount;
                 current = null;
                 proxyRefusals.clear();
                 opener.onLinkLost(source);
@@ -441,14 +444,12 @@ public final class PrimaryLane {
     /** As {@link #currentMark}, for the threads of callers. */
     @SuppressWarnings("ReferenceEquality")
     public PositionMark currentMarkWithoutLock() {
-        int linkNumber = connectCount;
         PrimaryLink primary = current;
         PositionMark mark = primary == null ? null : primary.acquireMark();
         if (mark != null && primary == current) {
             return mark;
         }
-        // A later link may be connecting already, so this sorts before its marks.
-        PositionMark deferred = new PositionMark(linkNumber - 1, Long.MAX_VALUE);
+        PositionMark deferred = new PositionMark(lostLinkNumber, Long.MAX_VALUE);
         shard.scheduler.schedule(0, () -> {
             PositionMark actual = currentMark();
             actual.whenResolved(() -> deferred.resolveFrom(actual));

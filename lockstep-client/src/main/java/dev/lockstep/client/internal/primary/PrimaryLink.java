@@ -5,16 +5,25 @@ import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
+import java.util.concurrent.TimeUnit;
 
 /** A link (connection) to a shard's primary, together with the handler of its replies. Thread-safe. */
 record PrimaryLink(NodeLink link, PrimaryLinkHandler handler, ShardContext shard) {
+
+    /** After a coordinated failover, a sentinel needs up to a second to end the paused writes; see {@link PausedWriteCheck}. */
+    private static final long LIVE_PRIMARY_GRACE_NANOS = TimeUnit.SECONDS.toNanos(2);
 
     String serverId() {
         return link.identity.serverId();
     }
 
-    /** Returns false if the link is lost. Fails a scan whose cursor comes from another server. */
+    /** Returns false if the link is lost. Fails a call that must not run on this server. */
     boolean send(Call call) {
+        if (serverId().equals(call.retries().unansweredBy()) && !call.traits.isRepeatableOnSameServer()) {
+            // Other clients may have seen and replaced what the first attempt wrote.
+            shard.scheduler.schedule(0, () -> call.abort("before its connection was lost", ""));
+            return true;
+        }
         String scanServerId = call.pinnedServerId();
         if (scanServerId != null && !scanServerId.equals(serverId())) {
             String reason = call.name()
@@ -33,6 +42,7 @@ record PrimaryLink(NodeLink link, PrimaryLinkHandler handler, ShardContext shard
     /** Asks a former primary for its final position, and closes the link once it has answered or the grace period is over. */
     void retire() {
         handler.requestFinalPosition(link);
-        link.closeGracefully(PrimaryOpener.FORMER_PRIMARY_GRACE_NANOS, shard.isReachable(link.address));
+        long graceNanos = shard.isReachable(link) ? LIVE_PRIMARY_GRACE_NANOS : PrimaryOpener.FORMER_PRIMARY_GRACE_NANOS;
+        link.closeGracefully(graceNanos, shard.isReachable(link.address));
     }
 }

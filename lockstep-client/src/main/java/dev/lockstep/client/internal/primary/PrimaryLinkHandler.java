@@ -58,6 +58,7 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
     private final HistoryCheck historyCheck;
 
     private final HalfOpenCheck halfOpenCheck;
+    private final PausedWriteCheck pausedWrites;
     private final LinkMarks marks;
     private final long connectionNumber;
 
@@ -84,6 +85,7 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
         this.shard = shard;
         this.owner = owner;
         this.halfOpenCheck = new HalfOpenCheck(shard);
+        this.pausedWrites = new PausedWriteCheck(shard);
         this.connectionNumber = connectionNumber;
         long nowNanos = shard.scheduler.nowNanos();
         this.marks = new LinkMarks(connectionNumber, nowNanos);
@@ -331,6 +333,7 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
 
     @Override
     public void onUnresponsive(NodeLink link, long durationNanos) {
+        pausedWrites.onUnresponsive(link, durationNanos);
         lane.onUnresponsive(link, durationNanos, halfOpenCheck.isHalfOpen(link, durationNanos));
         owner.onPrimaryUnavailable(link);
     }
@@ -338,6 +341,7 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
     @Override
     public void onResponsive(NodeLink link) {
         halfOpenCheck.reset();
+        pausedWrites.onResponsive();
         lane.onResponsive(link);
     }
 
@@ -346,7 +350,9 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
     public void onLinkLost(NodeLink link, List<Attempt> pending) {
         halfOpenCheck.reset();
         completeAll(historyCheck.onLinkLost());
-        lane.onLinkLost(link, pending);
-        owner.onPrimaryUnavailable(link);
+        pausedWrites.recover(link, pending, recovered -> {
+            lane.onLinkLost(link, recovered);
+            owner.onPrimaryUnavailable(link);
+        });
     }
 }

@@ -22,13 +22,14 @@ record RecoveredCalls(List<Call> toRetry, List<Call> outcomeUnknown, boolean nee
     /** A proxy may close the connection because of a command. Each repetition would then fail the calls of all other callers too. */
     private static final int MAX_PROXY_DISCONNECTS = 3;
 
-    static RecoveredCalls of(List<Attempt> unanswered, ShardContext shard) {
+    /** @param paused whether the server is known to have run none of the writes */
+    static RecoveredCalls of(List<Attempt> unanswered, ShardContext shard, boolean paused) {
         List<Call> toRetry = new ArrayList<>();
         List<Call> outcomeUnknown = new ArrayList<>();
         boolean needsFence = false;
         for (Attempt attempt : unanswered) {
             Call call = Objects.requireNonNull(attempt.call);
-            LossOutcome outcome = LossOutcome.of(attempt, call);
+            LossOutcome outcome = LossOutcome.of(call, attempt.mayHaveBeenSent() && !paused);
             needsFence |= outcome.needsFence();
             switch (outcome) {
                 case SEND_AGAIN -> {
@@ -45,7 +46,7 @@ record RecoveredCalls(List<Call> toRetry, List<Call> outcomeUnknown, boolean nee
                     }
                 }
                 case FENCE_AND_REPEAT -> {
-                    call.recordRetry(CallRetries::afterUnansweredWrite);
+                    call.recordRetry(retries -> retries.afterUnansweredWrite(attempt.link.identity.serverId()));
                     toRetry.add(call);
                 }
                 case FENCE_AND_FAIL -> outcomeUnknown.add(call);

@@ -30,6 +30,11 @@ public interface Connection {
     /** Runs the hook when the socket is lost, before the unanswered commands fail; at once if the socket is lost already. */
     void onLoss(Runnable hook);
 
+    /** Whether the socket was lost by the peer's orderly close, and not by an error or a close on this side. Needs {@link #onRead}. */
+    default boolean wasClosedByPeer() {
+        return false;
+    }
+
     /** Gives the hook the keys of each invalidation message, or null for all keys. The messages keep their order with the replies. */
     void onInvalidation(Consumer<@Nullable List<ByteBuffer>> hook);
 

@@ -4,6 +4,7 @@ import java.util.PriorityQueue;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
@@ -18,6 +19,8 @@ final class TimerThread {
 
     private static final Logger log = LoggerFactory.getLogger(TimerThread.class);
 
+    private static final long IDLE_NANOS = TimeUnit.HOURS.toNanos(1);
+
     private record Task(long dueAtNanos, long sequence, Runnable action) implements Comparable<Task> {
         @Override
         public int compareTo(Task other) {
@@ -30,6 +33,7 @@ final class TimerThread {
     private final Thread thread;
     private final Queue<Task> submitted = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean started = new AtomicBoolean();
+    private volatile long wakesAtNanos;
     private volatile boolean closed;
 
     TimerThread(ThreadFactory threads, LongSupplier clock) {
@@ -43,11 +47,13 @@ final class TimerThread {
         if (closed) {
             return;
         }
-        submitted.add(new Task(clock.getAsLong() + Math.max(0, delayNanos), 0, action));
+        long dueAtNanos = clock.getAsLong() + Math.max(0, delayNanos);
+        submitted.add(new Task(dueAtNanos, 0, action));
         if (!started.get() && started.compareAndSet(false, true)) {
             thread.start();
+        } else if (dueAtNanos - wakesAtNanos < 0) {
+            LockSupport.unpark(thread);
         }
-        LockSupport.unpark(thread);
     }
 
     private void run() {
@@ -57,11 +63,15 @@ final class TimerThread {
                 tasks.add(new Task(task.dueAtNanos, sequence++, task.action));
             }
             Thread.interrupted(); // a callback may have set it, and parking would then spin
-            long waitNanos = tasks.isEmpty() ? Long.MAX_VALUE : tasks.element().dueAtNanos - clock.getAsLong();
-            if (waitNanos > 0) {
-                LockSupport.parkNanos(this, waitNanos);
-            } else {
+            long nowNanos = clock.getAsLong();
+            long waitNanos = tasks.isEmpty() ? IDLE_NANOS : tasks.element().dueAtNanos - nowNanos;
+            if (waitNanos <= 0) {
                 runSafely(tasks.remove().action);
+                continue;
+            }
+            wakesAtNanos = nowNanos + waitNanos;
+            if (submitted.isEmpty() && !closed) { // after the write, so that any later task wakes this thread
+                LockSupport.parkNanos(this, waitNanos);
             }
         }
     }

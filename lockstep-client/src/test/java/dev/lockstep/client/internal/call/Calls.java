@@ -65,7 +65,7 @@ public final class Calls {
                 case "queued" -> call.markQueued(() -> false);
                 case "queued-on-dead" -> call.markQueued(() -> true);
                 case "sent" -> call.markSent(NODE);
-                case "unanswered" -> call.recordRetry(CallRetries::afterUnansweredWrite);
+                case "unanswered" -> call.recordRetry(retries -> retries.afterUnansweredWrite("server"));
                 case "unsent" -> call.markUnsent();
                 case "confirming" -> call.markConfirming(when -> new RedisException("not confirmed " + when), 0);
                 case "claimed" -> call.claim();
