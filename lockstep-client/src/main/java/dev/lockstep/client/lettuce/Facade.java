@@ -24,7 +24,6 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -87,7 +86,10 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
                     @Override
                     public long getTimeout(RedisCommand<?, ?, ?> command) {
                         // Never zero, which means no limit.
-                        return effectiveTimeout().plusNanos(dispatcher.blockNanos(command)).toMillis() + 1;
+                        return effectiveTimeout()
+                                        .plusNanos(dispatcher.blockNanos(command))
+                                        .toMillis()
+                                + 1;
                     }
                 })
                 .timeoutCommands()

@@ -20,8 +20,8 @@ final class Fleet {
     static final int CLIENTS = 500;
 
     private static final long SECOND = 1000 * World.MILLIS;
-    private static final Limits LIMITS =
-            new Limits(1000, 1 << 20, 1 << 20, Duration.ofMillis(50), OnUncovered.WAIT, false, null, Limits.UNLIMITED, false);
+    private static final Limits LIMITS = new Limits(
+            1000, 1 << 20, 1 << 20, Duration.ofMillis(50), OnUncovered.WAIT, false, null, Limits.UNLIMITED, false);
 
     enum Outage {
         PRIMARY_DIES("The primary dies, and the replicas can be reached", false),

@@ -1,6 +1,5 @@
 package dev.lockstep.client.internal.call;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.command.BlockTime;
 import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.command.CommandTraits;
@@ -92,6 +91,7 @@ public final class Call {
     private volatile long deadlineNanos;
     /** When the timeout began. Inside a transaction, that is at EXEC. */
     private long timedFromNanos;
+
     private volatile @Nullable CallDestination destination;
     private volatile boolean readOnly;
     private volatile PendingWrites.@Nullable Entry pendingWrite;

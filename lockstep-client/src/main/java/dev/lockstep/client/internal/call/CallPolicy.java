@@ -30,7 +30,8 @@ public record CallPolicy(
 
     public CallPolicy withTimeout(Duration value) {
         if (value.isNegative() || value.isZero()) {
-            throw new IllegalArgumentException("The call timeout must be positive, but was " + value.toMillis() + " ms");
+            throw new IllegalArgumentException(
+                    "The call timeout must be positive, but was " + value.toMillis() + " ms");
         }
         long nanos = value.toNanos();
         return withTimeout(() -> nanos);

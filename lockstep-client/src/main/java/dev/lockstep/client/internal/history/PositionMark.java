@@ -1,8 +1,6 @@
 package dev.lockstep.client.internal.history;
 
 import dev.lockstep.topology.Position;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicBoolean;

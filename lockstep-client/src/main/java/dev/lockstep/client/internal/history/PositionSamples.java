@@ -1,7 +1,6 @@
 package dev.lockstep.client.internal.history;
 
 import dev.lockstep.topology.Position;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;

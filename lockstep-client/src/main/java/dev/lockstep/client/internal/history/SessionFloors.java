@@ -4,7 +4,6 @@ import dev.lockstep.topology.Position;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -89,7 +88,8 @@ public final class SessionFloors {
         }
         ReadFloor created = new ReadFloor(this, shard);
         shard.register(created);
-        return Objects.requireNonNull(update(floors -> floors.putIfAbsent(shard, created)).get(shard));
+        return Objects.requireNonNull(
+                update(floors -> floors.putIfAbsent(shard, created)).get(shard));
     }
 
     private Map<ShardHistory, ReadFloor> update(Consumer<Map<ShardHistory, ReadFloor>> change) {

@@ -7,11 +7,8 @@ import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import java.lang.ref.WeakReference;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 import java.util.Queue;
-import java.util.Set;
-import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -92,9 +89,7 @@ public final class ShardHistory {
      * reads on the former primary is unknown.
      */
     public void flagSharedRollback() {
-        sessionFloors().stream()
-                .filter(floor -> floor.owner.isShared())
-                .forEach(ReadFloor::flagRollback);
+        sessionFloors().stream().filter(floor -> floor.owner.isShared()).forEach(ReadFloor::flagRollback);
     }
 
     /** Null until the client has connected to a primary, and while that reports no replication ID. */
@@ -270,8 +265,7 @@ public final class ShardHistory {
      * These sessions may have read those keys before the migration.
      */
     public void reportImportLoss(ShardHistory importer) {
-        sessionFloors()
-                .forEach(floor -> floor.owner.forShard(importer).reportRollback());
+        sessionFloors().forEach(floor -> floor.owner.forShard(importer).reportRollback());
     }
 
     public void onShardRemoved() {

@@ -2,13 +2,10 @@ package dev.lockstep.client.internal.link;
 
 import dev.lockstep.client.internal.command.InternalCommands;
 import io.lettuce.core.protocol.CommandType;
-import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Queue;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import org.jspecify.annotations.Nullable;

@@ -99,7 +99,10 @@ public final class ShardContext {
     /** Whether the link's own server process answers the topology. */
     public boolean isReachable(NodeLink link) {
         Node node = nodeAt(link.address);
-        return node != null && node.reachable() && node.runId() != null && node.runId().equals(link.identity.runId());
+        return node != null
+                && node.reachable()
+                && node.runId() != null
+                && node.runId().equals(link.identity.runId());
     }
 
     /** Whether the topology has a node at this address that does not answer. */

@@ -63,7 +63,11 @@ public final class CallDispatcher {
     }
 
     private CallDispatcher forDelayedCall(Call delayed, Duration remaining) {
-        return new CallDispatcher(core, policy.withTimeout(delayed.policy.timeout().remainder(remaining.toNanos())), safeCodec, delayed.caller);
+        return new CallDispatcher(
+                core,
+                policy.withTimeout(delayed.policy.timeout().remainder(remaining.toNanos())),
+                safeCodec,
+                delayed.caller);
     }
 
     CallPolicy policy() {

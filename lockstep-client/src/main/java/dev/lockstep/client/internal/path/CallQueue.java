@@ -1,6 +1,5 @@
 package dev.lockstep.client.internal.path;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.internal.call.Call;
@@ -9,12 +8,9 @@ import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.EncodedRequest;
 import dev.lockstep.client.lettuce.WatchedCommand;
 import io.lettuce.core.protocol.RedisCommand;
-import java.util.ArrayDeque;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Queue;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ConcurrentMap;

@@ -16,7 +16,6 @@ import dev.lockstep.client.internal.route.FailoverWaitLimit;
 import dev.lockstep.client.internal.route.RoutingTable;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.route.WaitingThreadLimit;
-import dev.lockstep.client.internal.runtime.CallTimeout;
 import dev.lockstep.client.internal.runtime.ClientTimeout;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.Limits;
@@ -67,7 +66,8 @@ public final class ClientCore {
         this.environment = environment;
 
         this.routes = new RoutingTable(environment, limits, replicaPreference, this::dispatchInCluster);
-        ClientTimeout timeout = new ClientTimeout(environment, limits.waitForFailover(), limits.timeoutWithoutFailover());
+        ClientTimeout timeout =
+                new ClientTimeout(environment, limits.waitForFailover(), limits.timeoutWithoutFailover());
         List<DeadlineSweeper.Limiter> limiters = new ArrayList<>();
         if (timeout.dependsOnFailover()) {
             limiters.add(new FailoverWaitLimit(routes, timeout));
@@ -78,13 +78,7 @@ public final class ClientCore {
         this.deadlines = new DeadlineSweeper(environment.scheduler(), routes::removeCompleted, limiters);
         this.keyTimeouts = new KeyTimeouts(keyTimeouts);
         this.policy = new CallPolicy(
-                Freshness.PRIMARY,
-                false,
-                timeout,
-                DurabilityRequirement.NONE,
-                RepairPolicy.REPORT,
-                onRollback,
-                floors);
+                Freshness.PRIMARY, false, timeout, DurabilityRequirement.NONE, RepairPolicy.REPORT, onRollback, floors);
         this.commandLookup =
                 new CommandLookup(newDispatcher(policy.withOnRollback(OnRollback.REPORT), StringCodec.UTF8));
     }
@@ -110,12 +104,7 @@ public final class ClientCore {
 
     /** Lettuce's typed API over a dispatcher. */
     public <K, V> Facade<K, V> newFacade(Dispatcher dispatcher, RedisCodec<K, V> codec, CallPolicy callPolicy) {
-        return Facade.over(
-                dispatcher,
-                codec,
-                callPolicy.timeout(),
-                FACADE_OPTIONS,
-                environment.resources());
+        return Facade.over(dispatcher, codec, callPolicy.timeout(), FACADE_OPTIONS, environment.resources());
     }
 
     /** The slot of a key; -1 without a Redis Cluster. */
@@ -140,7 +129,8 @@ public final class ClientCore {
         if (deadlines.hasLimiter()) {
             // The thread checks its own deadline, so a day stands for none.
             CallPolicy unlimited = waiting.withTimeout(waiting.timeout().remainder(TimeUnit.DAYS.toNanos(1)));
-            Call call = new Call(command, EncodedRequest.of(command), CommandTraits.of(command), slot, unlimited, nowNanos());
+            Call call = new Call(
+                    command, EncodedRequest.of(command), CommandTraits.of(command), slot, unlimited, nowNanos());
             call.setDestination(shard != null ? shard : routes.destination(slot));
             deadlines.add(call);
         }

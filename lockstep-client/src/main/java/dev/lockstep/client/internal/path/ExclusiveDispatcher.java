@@ -147,8 +147,7 @@ public final class ExclusiveDispatcher implements Dispatcher {
 
     /** Waits for a primary within the policy's timeout; see {@link ExclusiveConnector#acquire}. */
     public static ExclusiveDispatcher open(ClientCore core, CallPolicy policy, IntSupplier slotOfKeys) {
-        return new ExclusiveDispatcher(
-                core, ExclusiveConnector.acquire(core, slotOfKeys, policy), policy);
+        return new ExclusiveDispatcher(core, ExclusiveConnector.acquire(core, slotOfKeys, policy), policy);
     }
 
     @Override

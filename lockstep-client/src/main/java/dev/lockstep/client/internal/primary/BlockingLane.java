@@ -1,6 +1,5 @@
 package dev.lockstep.client.internal.primary;
 
-import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.CallDestination;
 import dev.lockstep.client.internal.call.CallFailures;
@@ -18,10 +17,8 @@ import dev.lockstep.client.internal.runtime.Backoff;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
 import io.lettuce.core.protocol.CommandType;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Queue;
-import java.util.Set;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -160,7 +157,10 @@ public final class BlockingLane implements CallDestination {
 
     /** Closes the links to all processes but this primary. A call on a former primary would wait for pushes that never come. */
     public void onPrimaryConnected(String serverId) {
-        links.stream().filter(link -> !link.identity.serverId().equals(serverId)).toList().forEach(NodeLink::close);
+        links.stream()
+                .filter(link -> !link.identity.serverId().equals(serverId))
+                .toList()
+                .forEach(NodeLink::close);
     }
 
     /** Closes the links whose calls have ended, so that their commands pop nothing more. */
@@ -287,11 +287,11 @@ public final class BlockingLane implements CallDestination {
         public void onLinkLost(NodeLink link, List<Attempt> unanswered) {
             links.remove(link);
             pausedWrites.recover(link, unanswered, recovered -> {
-            if (recovered.needsFence()) {
-                primary.fence(link.identity);
-            }
-            recovered.outcomeUnknown().forEach(call -> call.abort("before its connection was lost", ""));
-            recovered.toRetry().forEach(BlockingLane.this::retry);
+                if (recovered.needsFence()) {
+                    primary.fence(link.identity);
+                }
+                recovered.outcomeUnknown().forEach(call -> call.abort("before its connection was lost", ""));
+                recovered.toRetry().forEach(BlockingLane.this::retry);
             });
         }
     }

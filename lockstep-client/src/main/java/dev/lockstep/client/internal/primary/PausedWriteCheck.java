@@ -46,7 +46,8 @@ final class PausedWriteCheck {
         if (unresponsiveAtNanos == null) {
             unresponsiveAtNanos = durationNanos;
         }
-        silentAsPrimary |= durationNanos - unresponsiveAtNanos > DETECTION_NANOS && shard.isReachablePrimary(link.address);
+        silentAsPrimary |=
+                durationNanos - unresponsiveAtNanos > DETECTION_NANOS && shard.isReachablePrimary(link.address);
     }
 
     void onResponsive() {
@@ -69,7 +70,8 @@ final class PausedWriteCheck {
             paused.complete(handshake != null && hasHandedOver(handshake.reachedServer(), link, lineage));
         });
         shard.scheduler.schedule(PrimaryOpener.FORMER_PRIMARY_GRACE_NANOS, () -> paused.complete(false));
-        paused.thenAccept(result -> link.execute(() -> onRecovered.accept(RecoveredCalls.of(unanswered, shard, result))));
+        paused.thenAccept(
+                result -> link.execute(() -> onRecovered.accept(RecoveredCalls.of(unanswered, shard, result))));
     }
 
     private boolean mayBePaused(NodeLink link, List<Attempt> unanswered) {

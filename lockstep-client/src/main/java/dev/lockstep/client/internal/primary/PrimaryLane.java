@@ -6,7 +6,6 @@ import dev.lockstep.client.internal.call.HeldCallLimits;
 import dev.lockstep.client.internal.call.HeldCallQueue;
 import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.history.PositionMark;
-import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.ConnectionFence;
 import dev.lockstep.client.internal.link.LinkIdentity;
 import dev.lockstep.client.internal.link.NodeLink;

@@ -10,9 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 
 /** The scripts that this client has loaded most recently. New primaries need them, as SCRIPT LOAD is not replicated. Thread-safe. */
 final class LoadedScripts {

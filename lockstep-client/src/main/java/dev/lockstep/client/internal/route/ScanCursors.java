@@ -7,10 +7,7 @@ import io.lettuce.core.ScanCursor;
 import io.lettuce.core.output.CommandOutput;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Remembers which server process each cursor of SCAN, HSCAN, SSCAN and ZSCAN belongs to. Thread-safe.

@@ -24,11 +24,14 @@ public final class ClientTimeout implements CallTimeout {
     private final long configuredNanos;
     private final Raise raise;
 
-    public ClientTimeout(Environment environment, @Nullable Boolean waitForFailover, @Nullable Duration withoutFailover) {
+    public ClientTimeout(
+            Environment environment, @Nullable Boolean waitForFailover, @Nullable Duration withoutFailover) {
         Deployment deployment = environment.deployment();
         this.environment = environment;
-        this.configuredNanos =
-                (deployment.isTimeoutSet() || withoutFailover == null ? deployment.timeout() : withoutFailover).toNanos();
+        this.configuredNanos = (deployment.isTimeoutSet() || withoutFailover == null
+                        ? deployment.timeout()
+                        : withoutFailover)
+                .toNanos();
         if (waitForFailover != null) {
             raise = waitForFailover ? Raise.ALWAYS : Raise.NEVER;
         } else if (deployment.isTimeoutSet()) {

@@ -7,8 +7,10 @@ import java.util.concurrent.CompletableFuture;
 /** The system's clock, and the two threads that a client has besides its event loops. */
 public final class SystemScheduler implements Scheduler, AutoCloseable {
 
-    private final TimerThread timer = new TimerThread(task -> new Thread(task, "lockstep-client-timer"), System::nanoTime);
-    private final TimerThread worker = new TimerThread(new DefaultThreadFactory("lockstep-client-worker"), System::nanoTime);
+    private final TimerThread timer =
+            new TimerThread(task -> new Thread(task, "lockstep-client-timer"), System::nanoTime);
+    private final TimerThread worker =
+            new TimerThread(new DefaultThreadFactory("lockstep-client-worker"), System::nanoTime);
 
     @Override
     public long nowNanos() {
