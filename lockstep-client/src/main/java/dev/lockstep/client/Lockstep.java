@@ -259,6 +259,13 @@ public final class Lockstep implements AutoCloseable {
         return Readiness.waitReason(core.routes);
     }
 
+    /**
+     * Whether Redis is down: no primary is connected, none is merely slow to answer, and no replica can be promoted. Sends nothing.
+     */
+    public boolean isDown() {
+        return core.routes.isClosed() || Readiness.isDown(core.routes);
+    }
+
     /** Same as {@link #problem()}. */
     public @Nullable String trouble() {
         return problem();

@@ -26,10 +26,13 @@ import org.springframework.beans.factory.config.DestructionAwareBeanPostProcesso
 import org.springframework.beans.factory.config.InstantiationAwareBeanPostProcessor;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+import org.springframework.util.unit.DataSize;
 
 /** Replaces each {@link LettuceConnectionFactory} bean with a {@link LockstepConnectionFactory} before it starts. */
 final class FactoryReplacer
         implements BeanFactoryPostProcessor, DestructionAwareBeanPostProcessor, SmartInitializingSingleton {
+
+    private static final Duration NO_TIMEOUT = Duration.ofDays(3650);
 
     private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
@@ -115,10 +118,6 @@ final class FactoryReplacer
         if (clientProperties.selectClusterDatabase() && original.isClusterAware()) {
             deploymentBuilder.database(environment.getProperty("spring.data.redis.database", Integer.class, 0));
         }
-        // The factory that replaces Redisson's takes its default timeout from Redisson's settings.
-        if (name.equals(RedissonConfiguration.BEAN) && !environment.containsProperty("lockstep.timeout")) {
-            deploymentBuilder.timeout(RedissonConfiguration.callTimeout(beans, properties.timeout()));
-        }
         customizers().forEach(customizer -> customizer.customize(deploymentBuilder));
         return deploymentBuilder.build();
     }
@@ -131,7 +130,7 @@ final class FactoryReplacer
             LettuceConnectionFactory original, String name, Deployment deployment) {
         LockstepProperties properties = beans.getBean(LockstepProperties.class);
         ClientProperties clientProperties = beans.getBean(ClientProperties.class);
-        IgnoredSettings.warnOfOptions(environment, original.getClientConfiguration(), properties, clientProperties);
+        IgnoredSettings.warnOfOptions(original.getClientConfiguration());
         // The view factory applies the read routing and write durability that the properties configure.
         ViewFactory views = ViewFactory.of(
                 properties, original.getClientConfiguration().getReadFrom(), clientProperties.preferReplicas());
@@ -139,11 +138,12 @@ final class FactoryReplacer
         // primary.
         Lockstep.Builder builder = Lockstep.builder(deployment)
                 .onRollback(properties.onRollback())
-                .waitForFailover(clientProperties.waitForFailover())
-                .shareWaitingLimit(clientProperties.shareWaitingLimit())
-                .heldCalls(properties.held().calls())
-                .heldBytes(properties.held().size().toBytes());
-        Optional.ofNullable(clientProperties.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);
+                .timeoutWithoutFailover(commandTimeout(original))
+                .shareWaitingLimit(clientProperties.shareWaitingLimit());
+        Optional.ofNullable(clientProperties.waitForFailover()).ifPresent(builder::waitForFailover);
+        Optional.ofNullable(properties.held().calls()).ifPresent(builder::heldCalls);
+        Optional.ofNullable(properties.held().size()).map(DataSize::toBytes).ifPresent(builder::heldBytes);
+        clientProperties.waitingThreadLimit(beans, environment).ifPresent(builder::maxWaitingThreads);
         original.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
         original.getClientConfiguration()
                 .getClientOptions()
@@ -156,12 +156,17 @@ final class FactoryReplacer
         builder.listener(keyEventSetting);
         beans.getBeanProvider(LockstepListener.class).orderedStream().forEach(builder::listener);
         customizers().forEach(customizer -> customizer.customize(builder));
-        Duration noReplicasWait = name.equals(RedissonConfiguration.BEAN)
-                ? RedissonConfiguration.callTimeout(beans, /* failoverTimeout= */ Duration.ZERO)
-                : Duration.ZERO;
+        Duration noReplicasWait =
+                name.equals(RedissonConfiguration.BEAN) ? RedissonConfiguration.retryTime(beans) : Duration.ZERO;
         // Connect in the background, so that the application starts even if Redis is down.
         return new LockstepConnectionFactory(
                 builder.connectLater(), deployment, views, keyEventSetting, original, noReplicasWait);
+    }
+
+    /** To Lettuce, zero means no limit. */
+    private static Duration commandTimeout(LettuceConnectionFactory original) {
+        Duration timeout = original.getClientConfiguration().getCommandTimeout();
+        return timeout.isZero() || timeout.isNegative() || timeout.compareTo(NO_TIMEOUT) > 0 ? NO_TIMEOUT : timeout;
     }
 
     /** Spring closes only the original bean, so this closes its replacement. */

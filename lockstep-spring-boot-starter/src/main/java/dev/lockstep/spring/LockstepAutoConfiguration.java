@@ -3,7 +3,6 @@ package dev.lockstep.spring;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.spring.internal.ForeignVariableBindHandler;
 import dev.lockstep.spring.internal.config.ClientProperties;
-import dev.lockstep.spring.internal.config.Preset;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.spring.internal.config.VersionCheck;
 import dev.lockstep.spring.internal.report.ConfigurationReport;
@@ -49,11 +48,6 @@ public class LockstepAutoConfiguration {
     @Role(BeanDefinition.ROLE_INFRASTRUCTURE)
     static ConfigurationPropertiesBindHandlerAdvisor lockstepForeignVariables() {
         return ForeignVariableBindHandler::new;
-    }
-
-    @Bean
-    static Preset lockstepPreset(ConfigurableEnvironment environment) {
-        return new Preset(environment);
     }
 
     @Bean

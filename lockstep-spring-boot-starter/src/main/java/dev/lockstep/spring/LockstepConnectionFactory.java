@@ -58,9 +58,6 @@ import reactor.core.scheduler.Schedulers;
  */
 public class LockstepConnectionFactory extends FactorySettings {
 
-    /** Added to Spring Data's timeout, so that Lockstep's more informative timeout fires first. */
-    private static final Duration TIMEOUT_MARGIN = Duration.ofSeconds(2);
-
     private static final ThreadLocal<@Nullable Duration> TIMEOUT_OVERRIDE = new ThreadLocal<>();
 
     private final Lockstep lockstep;
@@ -69,7 +66,6 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** Creates views: client handles with the read routing and write durability that the properties configure. */
     private final ViewFactory views;
 
-    private final Duration blockingTimeout;
     /** The connections for calls that belong to no HTTP request's read-your-writes session. */
     private final ViewConnections sharedConnections;
 
@@ -86,6 +82,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** Recognizes this deployment's replication positions in a request's read-your-writes token. */
     private final TokenPartMatcher tokenMatcher;
 
+    private final CallbackThreads callbackThreads = new CallbackThreads();
     private final FactoryInternals internals = new Internals();
     private final AtomicReference<CompletableFuture<?>> backgroundWork =
             new AtomicReference<>(CompletableFuture.completedFuture(null));
@@ -114,21 +111,14 @@ public class LockstepConnectionFactory extends FactorySettings {
         this.original = original;
         this.views = views;
         this.transactionLimit = TransactionLimit.of(original.getClientConfiguration());
-        this.blockingTimeout = blockingTimeout(deployment, original);
-        this.sharedConnections = new ViewConnections(views.shared(lockstep), blockingTimeout);
-        this.primaryAwaiter = new PrimaryAwaiter(lockstep.primary());
+        this.sharedConnections = new ViewConnections(views.shared(lockstep));
+        this.primaryAwaiter = new PrimaryAwaiter(lockstep);
         this.keyEventSetting = keyEventSetting;
         keyEventSetting.setClient(lockstep);
         this.initialConnection = new InitialConnection(lockstep);
         this.detectedClusterFactory = new LazyClusterFactory(deployment, original);
         this.byteArrayProvider = new Provider(ByteArrayCodec.INSTANCE);
         this.tokenMatcher = new TokenPartMatcher(this);
-    }
-
-    /** Blocking commands may take as long as with Lettuce. */
-    private static Duration blockingTimeout(Deployment deployment, LettuceConnectionFactory original) {
-        Duration commandTimeout = original.getClientConfiguration().getCommandTimeout();
-        return commandTimeout.compareTo(deployment.timeout()) > 0 ? commandTimeout : deployment.timeout();
     }
 
     /** The client behind all connections of this factory. Use it directly to choose another read routing, session or write durability. */
@@ -228,13 +218,25 @@ public class LockstepConnectionFactory extends FactorySettings {
         if (!isRunning()) {
             super.getConnection(); // throws, and names the state
         }
+        awaitInitialConnection();
         LettuceConnection connection = doCreateLettuceConnection(
                 null,
                 byteArrayProvider,
-                sharedConnections.maxTimeout().plus(TIMEOUT_MARGIN).toMillis(),
+                getTimeout(),
                 getDatabase());
         connection.setConvertPipelineAndTxResults(getConvertPipelineAndTxResults());
         return connection;
+    }
+
+    /** As with Lettuce, connecting does not use up the timeout of the first call, which may be short. */
+    private void awaitInitialConnection() {
+        if (TIMEOUT_OVERRIDE.get() == null && !isEventLoop()) {
+            initialConnection.await();
+        }
+    }
+
+    private static boolean isEventLoop() {
+        return Thread.currentThread() instanceof FastThreadLocalThread || Schedulers.isInNonBlockingThread();
     }
 
     @Override
@@ -252,7 +254,6 @@ public class LockstepConnectionFactory extends FactorySettings {
                         // A caller with its own timeout, such as a cache fill, prefers a quick failure.
                         TIMEOUT_OVERRIDE.get() == null ? noReplicasWait : Duration.ZERO),
                 provider,
-                timeoutMillis,
                 database,
                 primaryAwaiter,
                 keyEventSetting,
@@ -268,6 +269,7 @@ public class LockstepConnectionFactory extends FactorySettings {
 
     @Override
     protected StatefulConnection<ByteBuffer, ByteBuffer> getSharedReactiveConnection() {
+        awaitInitialConnection();
         StatefulRedisConnection<ByteBuffer, ByteBuffer> connection = sharedReactiveConnection;
         if (connection == null) {
             throw new IllegalStateException("LockstepConnectionFactory has not been started; call start() first");
@@ -284,7 +286,7 @@ public class LockstepConnectionFactory extends FactorySettings {
             boolean blocking) {
         ReactiveCrossSlotFallback crossSlotFallback =
                 new ReactiveCrossSlotFallback(() -> clusterFactory().getReactiveClusterConnection());
-        return new ReactiveCalls(connections, crossSlotFallback, new CallbackThreads(), lockstep::topology, blocking)
+        return new ReactiveCalls(connections, crossSlotFallback, callbackThreads, lockstep::topology, blocking)
                 .connection();
     }
 
@@ -375,7 +377,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         @Override
         public ViewConnections connections(Session session, boolean replicasAllowed) {
             return new ViewConnections(
-                    replicasAllowed ? views.forSession(session) : views.onPrimary(session), blockingTimeout);
+                    replicasAllowed ? views.forSession(session) : views.onPrimary(session));
         }
 
         @Override
@@ -396,11 +398,11 @@ public class LockstepConnectionFactory extends FactorySettings {
             // The superclass creates one provider for byte arrays and one for ByteBuffers, which the reactive API
             // uses.
             if (codec == ByteArrayCodec.INSTANCE) {
-                blockingConnection = sharedConnections.blocking(codec);
+                blockingConnection = sharedConnections.shared(codec);
             } else {
                 RedisCodec<ByteBuffer, ByteBuffer> buffers = (RedisCodec<ByteBuffer, ByteBuffer>) codec;
                 blockingConnection =
-                        newReactiveConnection(request -> connections(request).blocking(buffers), true);
+                        newReactiveConnection(request -> connections(request).shared(buffers), true);
                 sharedReactiveConnection =
                         newReactiveConnection(request -> connections(request).shared(buffers), false);
             }
@@ -416,13 +418,13 @@ public class LockstepConnectionFactory extends FactorySettings {
             if (!type.equals(StatefulRedisPubSubConnection.class)) {
                 return openOrWait(type);
             }
-            if (Thread.currentThread() instanceof FastThreadLocalThread || Schedulers.isInNonBlockingThread()) {
+            if (isEventLoop()) {
                 // Connecting blocks, and may need this very thread.
                 return CompletableFuture.completedFuture(type)
                         .thenComposeAsync(this::openOrWait, Schedulers.boundedElastic()::schedule);
             }
-            // If Redis is up, subscribe before startup continues.
-            return primaryAwaiter.awaitBriefly()
+            // Unless Redis is down, subscribe before startup continues.
+            return primaryAwaiter.awaitUnlessDown()
                     ? openOrWait(type)
                     : primaryAwaiter.whenAvailable().thenCompose(ignored -> openOrWait(type));
         }

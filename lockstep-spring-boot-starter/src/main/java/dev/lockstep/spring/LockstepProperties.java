@@ -13,8 +13,8 @@ import org.springframework.util.unit.DataSize;
  *
  * @param enabled Whether Spring Data Redis uses Lockstep. If false, Spring Boot's default configuration applies.
  *     Switch database caches back to Spring's own cache first.
- * @param timeout Maximum duration of a call, including any wait for a failover. Replaces spring.data.redis.timeout, which
- *     is usually shorter than a failover.
+ * @param timeout Maximum duration of a call, including any wait for a failover. A blocking command gets its own time on top.
+ *     Default: spring.data.redis.timeout, which is raised to outlast a failover while sentinels or the cluster can promote a replica.
  * @param socketTimeout How long a server may take to respond before Lockstep checks its health by other means. It never fails a
  *     call. Default: 250 ms, or spring.data.redis.timeout if that is shorter.
  * @param view Which servers serve reads. Default: the value of spring.data.redis.lettuce.read-from, otherwise the primary; with
@@ -30,7 +30,7 @@ import org.springframework.util.unit.DataSize;
 @ConfigurationProperties("lockstep")
 public record LockstepProperties(
         @DefaultValue("true") boolean enabled,
-        @DefaultValue("15s") Duration timeout,
+        @Nullable Duration timeout,
         @Nullable Duration socketTimeout,
         @Nullable Reads view,
         @Nullable Duration staleness,
@@ -128,16 +128,17 @@ public record LockstepProperties(
      * Calls that wait for a primary.
      *
      * @param calls How many calls may wait for a primary, per shard. Additional calls fail immediately and are not executed.
-     * @param size Maximum total size of the calls waiting for a primary, per shard.
+     *     Default: one for each 4 KiB of the heap, and at least 65,536.
+     * @param size Maximum total size of the calls waiting for a primary, per shard. Default: an eighth of the heap, and at least 64 MB.
      */
-    public record Held(
-            @DefaultValue("65536") int calls,
-            @DefaultValue("64MB") DataSize size) {
+    public record Held(@Nullable Integer calls, @Nullable DataSize size) {
 
         public Held {
-            if (calls < 1 || size.toBytes() < 1) {
-                throw new IllegalArgumentException("lockstep.held.calls is " + calls + " and lockstep.held.size is "
-                        + size + "; both must be at least 1");
+            if (calls != null && calls < 1) {
+                throw new IllegalArgumentException("lockstep.held.calls must be at least 1, but was " + calls);
+            }
+            if (size != null && size.toBytes() < 1) {
+                throw new IllegalArgumentException("lockstep.held.size must be at least 1B, but was " + size);
             }
         }
     }

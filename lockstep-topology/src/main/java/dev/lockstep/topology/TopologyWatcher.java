@@ -19,6 +19,7 @@ import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.resource.ClientResources;
 import java.time.Duration;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -69,6 +70,7 @@ public final class TopologyWatcher implements AutoCloseable {
     private final CompletableFuture<Topology> firstTopology = new CompletableFuture<>();
 
     private volatile Message problem = Message.EMPTY;
+    private volatile Set<ProblemCause> problemCauses = Set.of(ProblemCause.NOT_POLLED);
     private volatile boolean closed;
 
     /**
@@ -196,6 +198,11 @@ public final class TopologyWatcher implements AutoCloseable {
     /** A message that explains why no primary has been verified yet; empty after the first primary is verified. */
     public String problem() {
         return problem.toString();
+    }
+
+    /** The categories of {@link #problem}. */
+    public Set<ProblemCause> problemCauses() {
+        return problemCauses;
     }
 
     /**
@@ -447,6 +454,7 @@ public final class TopologyWatcher implements AutoCloseable {
         public void onUnverified(Diagnosis diagnosis) {
             TopologyException reason = diagnosis.toException();
             problem = Message.from(reason);
+            problemCauses = reason.causes();
             if (!startupResult.isDone() && diagnosis.isPermanentFailure()) {
                 startupResult.completeExceptionally(reason);
             }
@@ -455,6 +463,7 @@ public final class TopologyWatcher implements AutoCloseable {
         @Override
         public void onVerified(Topology before, Topology after) {
             problem = Message.EMPTY;
+            problemCauses = Set.of();
             if (after.version() != before.version()) {
                 LOG.debug("{}", after);
                 for (TopologyListener listener : listeners) {

@@ -1,7 +1,6 @@
 package dev.lockstep.spring.cache;
 
 import dev.lockstep.spring.internal.CacheNames;
-import dev.lockstep.spring.internal.config.Preset;
 import dev.lockstep.spring.internal.reflect.Delegates;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -54,8 +53,7 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
     }
 
     private boolean isExplicit(String property) {
-        return Binder.get(environment).bind(property, String.class).isBound()
-                && !Preset.applied(environment).containsKey(property);
+        return Binder.get(environment).bind(property, String.class).isBound();
     }
 
     /**

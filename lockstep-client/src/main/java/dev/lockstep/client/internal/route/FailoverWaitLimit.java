@@ -30,7 +30,7 @@ public final class FailoverWaitLimit implements DeadlineSweeper.Limiter {
         if (pending.isEmpty()) {
             return false;
         }
-        if (limitNanos < timeout.nanos() && isFailoverPossible()) {
+        if (limitNanos < timeout.nanos() && Readiness.isFailoverPossible(routes)) {
             possibleAtNanos = nowNanos;
         }
         // Calls that have waited for a promotion get their whole timeout on the new primary.
@@ -44,35 +44,5 @@ public final class FailoverWaitLimit implements DeadlineSweeper.Limiter {
             }
         }
         return ended;
-    }
-
-    /** Whether a replica can be promoted, or the client is about to use a new primary. */
-    private boolean isFailoverPossible() {
-        if (Readiness.isConnecting(routes)) {
-            return true;
-        }
-        List<Shard> shards = routes.environment.topology().latestObserved().shards().stream()
-                .filter(shard -> !routes.isCluster() || !shard.slots().isEmpty())
-                .toList();
-        return hasQuorum(shards)
-                && shards.stream().anyMatch(FailoverWaitLimit::hasCandidate)
-                && shards.stream().allMatch(shard -> hasPrimary(shard) || hasCandidate(shard));
-    }
-
-    private boolean hasQuorum(List<Shard> shards) {
-        if (routes.isCluster()) {
-            return 2 * shards.stream().filter(FailoverWaitLimit::hasPrimary).count() > shards.size();
-        }
-        // One is enough, since the client may reach fewer sentinels than they do of each other.
-        return routes.environment.topology().sentinels().stream().anyMatch(SentinelView::reachable);
-    }
-
-    private static boolean hasPrimary(Shard shard) {
-        Node primary = shard.primary();
-        return primary != null && primary.reachable();
-    }
-
-    private static boolean hasCandidate(Shard shard) {
-        return shard.replicas().stream().anyMatch(replica -> replica.reachable() && replica.promotable());
     }
 }

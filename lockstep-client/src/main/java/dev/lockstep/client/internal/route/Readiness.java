@@ -1,14 +1,61 @@
 package dev.lockstep.client.internal.route;
 
+import dev.lockstep.client.internal.runtime.TopologySource;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
+import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.Topology;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Reports whether a client can send calls to the primaries of all shards, for start-up and health checks. */
 public final class Readiness {
 
+    /** A server with one of these problems may only be slow. */
+    private static final Set<ProblemCause> MAY_ANSWER =
+            Set.of(ProblemCause.NONE, ProblemCause.NOT_POLLED, ProblemCause.SLOW_REPLY, ProblemCause.TIMEOUT, ProblemCause.BUSY_SCRIPT, ProblemCause.BUSY_FUNCTION);
+
     private Readiness() {}
+
+    /** Whether no primary is connected, or only slow, or about to be replaced. */
+    public static boolean isDown(RoutingTable routes) {
+        TopologySource topology = routes.environment.topology();
+        Stream<ProblemCause> ofPrimaries = topology.current().shards().stream()
+                .flatMap(shard -> Stream.ofNullable(shard.primary()))
+                .map(Node::cause);
+        return routes.shards().stream().allMatch(shard -> shard.primary.openAddress() == null)
+                && Stream.concat(ofPrimaries, topology.discoveryErrorCauses().stream()).noneMatch(MAY_ANSWER::contains)
+                && !isFailoverPossible(routes);
+    }
+
+    /** Whether sentinels or the cluster can promote a replica, or the client is about to use a new primary. */
+    static boolean isFailoverPossible(RoutingTable routes) {
+        TopologySource topology = routes.environment.topology();
+        List<Shard> shards = topology.latestObserved().shards().stream()
+                .filter(shard -> !routes.isCluster() || !shard.slots().isEmpty())
+                .toList();
+        // One sentinel is enough, since the client may reach fewer of them than they do of each other.
+        boolean canElect = routes.isCluster()
+                ? 2 * shards.stream().filter(Readiness::hasPrimary).count() > shards.size()
+                : topology.sentinels().stream().anyMatch(SentinelView::reachable);
+        return canElect
+                && shards.stream().allMatch(shard -> hasPrimary(shard) || hasCandidate(shard))
+                && (shards.stream().anyMatch(Readiness::hasCandidate) || isConnecting(routes));
+    }
+
+    private static boolean hasPrimary(Shard shard) {
+        Node primary = shard.primary();
+        return primary != null && primary.reachable();
+    }
+
+    private static boolean hasCandidate(Shard shard) {
+        return shard.replicas().stream().anyMatch(replica -> replica.reachable() && replica.promotable());
+    }
 
     /** Whether a primary is reachable for the topology watcher, but not yet connected for calls. */
     public static boolean isConnecting(RoutingTable routes) {

@@ -4,12 +4,14 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.FailoverTiming;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,6 +36,11 @@ public interface TopologySource {
 
     /** Why no primary was ever found; empty once one was found. */
     String discoveryError();
+
+    /** The categories of {@link #discoveryError}. */
+    default Set<ProblemCause> discoveryErrorCauses() {
+        return Set.of();
+    }
 
     /** The address under which the topology lists this node. */
     NodeAddress canonicalAddress(NodeAddress address);
@@ -142,6 +149,11 @@ public interface TopologySource {
         @Override
         public String discoveryError() {
             return watcher.problem();
+        }
+
+        @Override
+        public Set<ProblemCause> discoveryErrorCauses() {
+            return watcher.problemCauses();
         }
 
         @Override

@@ -3,54 +3,69 @@ package dev.lockstep.spring.internal.config;
 import dev.lockstep.spring.LockstepProperties;
 import java.time.Duration;
 import java.util.Map;
+import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
+import org.springframework.core.env.Environment;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
 
 /**
  * Further settings of the client. Separate from {@link LockstepProperties}, whose components are released.
  *
- * @param defaults Which set of defaults applies. With 2, which is recommended, calls wait out a failover, but leave the web server
- *     a quarter of its threads, all caches survive an outage and defer their evictions, and Redisson's connection factory
- *     is replaced if it can be.
- * @param waitForFailover Whether to raise lockstep.timeout to what a failover of this deployment needs.
- * @param maxWaitingThreads How many threads may wait for one unavailable shard. Calls from additional threads fail immediately. Default: no
- *     limit.
- * @param shareWaitingLimit Whether lockstep.max-waiting-threads is shared by all unavailable shards of a connection factory.
+ * @param waitForFailover Whether the timeout of calls is always raised to what a failover needs (true), or never (false). Default: see
+ *     lockstep.timeout.
+ * @param maxWaitingThreads How many platform threads may wait for unavailable shards of one connection factory. Calls from additional
+ *     threads fail immediately. Default: three quarters of the embedded web server's pool, divided among the factories; else no limit.
+ * @param shareWaitingLimit Whether lockstep.max-waiting-threads is for all unavailable shards together, instead of for each.
  * @param holdWhenIsolated Whether calls wait while sentinels that this process cannot reach may have replaced its primary.
- *     Recommended with Sentinel, and not part of lockstep.defaults=2.
  * @param keepAliveTimeout How long packets, including keepalive probes, may go unacknowledged before a connection is closed.
  * @param keyTimeout Timeout for calls whose first key starts with a prefix, if shorter than lockstep.timeout. Put the prefix in
  *     brackets, as in [request_rate_limiter].
  * @param preferReplicas Preferred replicas for reads: subnet:CIDR, regex:PATTERN, zone:NAME or lowest-latency. Default: those that
  *     spring.data.redis.lettuce.read-from selects.
  * @param replaceRedissonFactory Whether templates, caches and listeners use Lockstep instead of Redisson's connection factory. Lockstep
- *     connects to the servers of the RedissonClient, which is not affected.
+ *     connects to the servers of the RedissonClient, which is not affected. If it cannot copy their settings, they stay on Redisson, or the
+ *     start fails if you have set this property.
  * @param selectClusterDatabase Whether spring.data.redis.database also applies to spring.data.redis.cluster.nodes, where Spring Boot
  *     ignores it. It needs a Valkey 9 cluster with that database. opsForCluster() and Spring's emulation of commands across slots
  *     then throw, and plain() stays in database 0.
  */
 @ConfigurationProperties("lockstep")
 public record ClientProperties(
-        @DefaultValue("1") int defaults,
-        @DefaultValue("false") boolean waitForFailover,
+        @Nullable Boolean waitForFailover,
         @Nullable Integer maxWaitingThreads,
-        @DefaultValue("false") boolean shareWaitingLimit,
-        @DefaultValue("false") boolean holdWhenIsolated,
+        @DefaultValue("true") boolean shareWaitingLimit,
+        @DefaultValue("true") boolean holdWhenIsolated,
         @DefaultValue("15s") Duration keepAliveTimeout,
         @DefaultValue Map<String, Duration> keyTimeout,
         @Nullable String preferReplicas,
-        @DefaultValue("false") boolean replaceRedissonFactory,
+        @DefaultValue("true") boolean replaceRedissonFactory,
         @DefaultValue("false") boolean selectClusterDatabase) {
 
     public ClientProperties {
         if (maxWaitingThreads != null && maxWaitingThreads < 1) {
             throw new IllegalArgumentException("lockstep.max-waiting-threads must be at least 1, but was "
-                    + maxWaitingThreads + ". Remove the property for no limit");
+                    + maxWaitingThreads + ". Remove the property for the default");
         }
         if (keepAliveTimeout.isZero() || keepAliveTimeout.isNegative()) {
             throw new IllegalArgumentException(
                     "lockstep.keep-alive-timeout must be positive, but was " + keepAliveTimeout.toMillis() + " ms");
         }
+    }
+
+    /** The limit for each connection factory. By default a quarter of the web server's threads never waits. */
+    public OptionalInt waitingThreadLimit(ConfigurableListableBeanFactory beans, Environment environment) {
+        if (maxWaitingThreads != null) {
+            return OptionalInt.of(maxWaitingThreads);
+        }
+        // Redisson's factory does not count beside its replacement.
+        int factories = beans.containsBeanDefinition(RedissonConfiguration.BEAN)
+                ? 1
+                : Math.max(1, beans.getBeanNamesForType(RedisConnectionFactory.class, true, false).length);
+        return WebServerPool.maxThreads(beans, environment).stream()
+                .map(threads -> (int) Math.max(1, threads * 3L / 4 / factories))
+                .findAny();
     }
 }

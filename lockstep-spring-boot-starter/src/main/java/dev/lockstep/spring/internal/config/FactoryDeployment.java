@@ -20,6 +20,7 @@ import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -153,7 +154,7 @@ public final class FactoryDeployment {
     }
 
     private void applyTimeouts(Deployment.Builder builder, LockstepProperties properties) {
-        builder.timeout(properties.timeout());
+        Optional.ofNullable(properties.timeout()).ifPresent(builder::timeout);
         Duration commandTimeout = clientConfiguration.getCommandTimeout();
         if (properties.socketTimeout() != null) {
             builder.socketTimeout(properties.socketTimeout());

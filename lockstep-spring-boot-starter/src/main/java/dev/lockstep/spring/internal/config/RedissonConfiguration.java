@@ -46,11 +46,11 @@ public class RedissonConfiguration {
         }
     }
 
-    /** The default of {@code lockstep.timeout} for the added factory. */
-    public static Duration callTimeout(ListableBeanFactory beans, Duration failoverTimeout) {
+    /** About as long as Redisson retries a call. */
+    public static Duration retryTime(ListableBeanFactory beans) {
         return findRedisson(beans)
-                .map(factory -> new RedissonSettings(factory).callTimeout(failoverTimeout))
-                .orElse(failoverTimeout);
+                .map(factory -> new RedissonSettings(factory).retryTime())
+                .orElse(Duration.ZERO);
     }
 
     /**
@@ -60,8 +60,13 @@ public class RedissonConfiguration {
     public static @Nullable RedisConnectionFactory fallback(ListableBeanFactory beans, Environment environment) {
         return findRedisson(beans)
                 .filter(factory ->
-                        Preset.applied(environment).containsKey(PROPERTY) && whyNotReplaceable(factory) != null)
+                        !isRequested(environment) && whyNotReplaceable(factory) != null)
                 .orElse(null);
+    }
+
+    /** Whether the application has asked for the replacement itself. */
+    public static boolean isRequested(Environment environment) {
+        return Binder.get(environment).bind(PROPERTY, Boolean.class).orElse(false);
     }
 
     /** Null if the settings of Redisson's factory can be copied. */
@@ -110,7 +115,7 @@ public class RedissonConfiguration {
         public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
             return Binder.get(context.getEnvironment())
                             .bind(PROPERTY, Boolean.class)
-                            .orElse(Preset.isSelected(context.getEnvironment()))
+                            .orElse(true)
                     && isApplicable(Objects.requireNonNull(context.getBeanFactory()));
         }
     }

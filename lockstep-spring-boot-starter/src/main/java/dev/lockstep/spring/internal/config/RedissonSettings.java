@@ -6,6 +6,7 @@ import dev.lockstep.spring.internal.connection.LazyClusterFactory;
 import dev.lockstep.spring.internal.reflect.RedissonAccessor;
 import dev.lockstep.topology.NodeAddress;
 import io.lettuce.core.ClientOptions;
+import io.lettuce.core.ReadFrom;
 import io.lettuce.core.SslOptions;
 import io.lettuce.core.resource.ClientResources;
 import java.net.URL;
@@ -92,6 +93,10 @@ final class RedissonSettings {
         authenticate((RedisConfiguration.WithAuthentication) redis, first);
 
         var client = LettuceClientConfiguration.builder();
+        client.commandTimeout(retryTime());
+        // Redisson reads from replicas by default, and these reads must not move to the primary.
+        values("getReadMode").findFirst().map(Object::toString).filter(mode -> !mode.equals("MASTER"))
+                .ifPresent(mode -> client.readFrom(ReadFrom.ANY));
         Optional.ofNullable(resources).ifPresent(client::clientResources);
         text("getClientName").ifPresent(client::clientName);
         ClientOptions.Builder options = ClientOptions.builder();
@@ -106,14 +111,11 @@ final class RedissonSettings {
         return new LettuceConnectionFactory(redis, client.build());
     }
 
-    /** About as long as Redisson retries a call, but at least {@code failoverTimeout} if another server can take over. */
-    Duration callTimeout(Duration failoverTimeout) {
+    /** About as long as Redisson retries a call. */
+    Duration retryTime() {
         long retryMillis = get("getRetryAttempts", Integer.class).orElse(0).longValue()
                 * get("getRetryInterval", Integer.class).orElse(RETRY_INTERVAL_MILLIS);
-        long redissonMillis = Math.max(get("getTimeout", Integer.class).orElse(0), retryMillis);
-        boolean isSingle = invokeGetter(config, "getSingleServerConfig").equals(Optional.of(serversConfig));
-        return Duration.ofMillis(
-                isSingle && redissonMillis > 0 ? redissonMillis : Math.max(redissonMillis, failoverTimeout.toMillis()));
+        return Duration.ofMillis(Math.max(get("getTimeout", Integer.class).orElse(0), retryMillis));
     }
 
     private RedisConfiguration topology(List<NodeAddress> nodes) {

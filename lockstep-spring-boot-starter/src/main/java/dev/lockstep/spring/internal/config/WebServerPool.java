@@ -1,5 +1,6 @@
 package dev.lockstep.spring.internal.config;
 
+import java.util.OptionalInt;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
@@ -10,20 +11,21 @@ final class WebServerPool {
 
     private static final String FACTORY_TYPE = "org.springframework.boot.web.server.WebServerFactory";
 
-    /** The default of Tomcat and Jetty. It also stands for a pool that has no bound, or does not run the application's calls. */
+    /** The default of Tomcat and Jetty. */
     private static final int DEFAULT_THREADS = 200;
 
     private static final int UNDERTOW_WORKERS_PER_IO_THREAD = 8;
 
     private WebServerPool() {}
 
-    static int maxThreads(ConfigurableListableBeanFactory beans, Environment environment) {
+    /** Empty if no pool with a bound runs the application's requests. */
+    static OptionalInt maxThreads(ConfigurableListableBeanFactory beans, Environment environment) {
         Binder binder = Binder.get(environment);
         ClassLoader loader = beans.getBeanClassLoader();
         boolean virtual = Runtime.version().feature() >= 21
                 && binder.bind("spring.threads.virtual.enabled", Boolean.class).orElse(false);
         if (virtual || !ClassUtils.isPresent(FACTORY_TYPE, loader)) {
-            return DEFAULT_THREADS;
+            return OptionalInt.empty();
         }
         for (String name : beans.getBeanNamesForType(ClassUtils.resolveClassName(FACTORY_TYPE, loader), true, false)) {
             for (Class<?> type = beans.getType(name, false); type != null; type = type.getSuperclass()) {
@@ -35,11 +37,11 @@ final class WebServerPool {
                     default -> 0;
                 };
                 if (threads > 0) {
-                    return threads;
+                    return OptionalInt.of(threads);
                 }
             }
         }
-        return DEFAULT_THREADS;
+        return OptionalInt.empty();
     }
 
     /** Undertow derives its default from the processors, even if the number of I/O threads is set. */

@@ -22,7 +22,7 @@ import org.springframework.data.redis.RedisSystemException;
  * the first of these that applies:
  *
  * <ol>
- *   <li>the <em>exclusive</em> connection, which no other caller uses: during a transaction ({@link TransactionState}), for good after
+ *   <li>the <em>exclusive</em> connection, which no other caller uses: during a transaction, for good after
  *       SELECT, and for a pinned pipeline ({@link PipelineState});
  *   <li>the pipeline's connection, while a pipeline is open;
  *   <li>the blocking connection, for commands such as BLPOP;
@@ -43,28 +43,6 @@ public final class ConnectionSelector {
 
     /** The only methods through which Spring Data sends commands. */
     private static final Set<String> COMMAND_METHODS = Set.of("async", "sync");
-
-    /**
-     * Where the application is in a transaction.
-     *
-     * <pre>
-     * any       WATCH or MULTI is about to be sent    -&gt; ACTIVE
-     * ACTIVE    watch() has succeeded                 -&gt; WATCHING
-     * WATCHING  UNWATCH is about to be sent           -&gt; ACTIVE
-     * any       EXEC, DISCARD, UNWATCH outside MULTI  -&gt; NONE
-     * any       MULTI fails, or WATCH is retried      -&gt; NONE
-     * </pre>
-     */
-    enum TransactionState {
-        NONE,
-        ACTIVE,
-        /** Between WATCH and MULTI, when Spring Data uses its dedicated connection only for blocking commands. */
-        WATCHING;
-
-        boolean needsBlockingTimeout(PipelineState pipeline, boolean dedicated) {
-            return this == WATCHING && pipeline == PipelineState.NONE && dedicated;
-        }
-    }
 
     /**
      * Where a pipeline's calls outside transactions go. Two connections keep no common order, so a transaction first waits for such calls,
@@ -113,7 +91,9 @@ public final class ConnectionSelector {
     private final StatefulRedisConnection<byte[], byte[]> sharedProxy = newRoutingProxy(/* mayBlock= */ false);
     private final StatefulRedisConnection<byte[], byte[]> dedicatedProxy = newRoutingProxy(/* mayBlock= */ true);
 
-    private TransactionState transaction = TransactionState.NONE;
+    /** From WATCH or MULTI until EXEC, DISCARD, an UNWATCH outside MULTI, or a failure of the first command. */
+    private boolean inTransaction;
+
     private PipelineState pipeline = PipelineState.NONE;
     /** Whether transactions that a pipeline has ended may be in flight on the exclusive connection. */
     private boolean transactionsInFlight;
@@ -182,6 +162,10 @@ public final class ConnectionSelector {
         }
     }
 
+    Duration timeout() {
+        return connections.timeout();
+    }
+
     boolean maySelect() {
         return !mustShare;
     }
@@ -199,12 +183,7 @@ public final class ConnectionSelector {
      */
     void beginTransaction(byte @Nullable [] key) {
         acquireExclusive(key);
-        transaction = TransactionState.ACTIVE;
-    }
-
-    /** Only during a transaction. */
-    void setWatching(boolean watching) {
-        transaction = watching ? TransactionState.WATCHING : TransactionState.ACTIVE;
+        inTransaction = true;
     }
 
     private Exclusive<byte[], byte[]> acquireExclusive(byte @Nullable [] key) {
@@ -252,7 +231,7 @@ public final class ConnectionSelector {
      * replies that await replica confirmation.
      */
     void endTransaction() {
-        transaction = TransactionState.NONE;
+        inTransaction = false;
         if (lease == null || databaseSelected) {
             return;
         }
@@ -296,7 +275,7 @@ public final class ConnectionSelector {
     }
 
     boolean isInTransaction() {
-        return transaction != TransactionState.NONE;
+        return inTransaction;
     }
 
     /** Another thread may call this, to abort a blocking command. */
@@ -330,8 +309,7 @@ public final class ConnectionSelector {
             throws Throwable {
         ExclusiveLease held = lease;
         Exclusive<byte[], byte[]> target = null;
-        if (held != null && usesExclusive(transaction, pipeline, databaseSelected, held.isOpen())) {
-            held.useBlockingTimeout(transaction.needsBlockingTimeout(pipeline, mayBlock));
+        if (held != null && usesExclusive(inTransaction, pipeline, databaseSelected, held.isOpen())) {
             target = held.exclusive();
         } else if (COMMAND_METHODS.contains(method.getName())) {
             beforeNonExclusiveCall();
@@ -365,8 +343,8 @@ public final class ConnectionSelector {
 
     /** Whether a command goes to the exclusive connection, provided that the selector holds one. */
     static boolean usesExclusive(
-            TransactionState transaction, PipelineState pipeline, boolean databaseSelected, boolean open) {
-        return transaction != TransactionState.NONE || databaseSelected || (pipeline == PipelineState.PINNED && open);
+            boolean inTransaction, PipelineState pipeline, boolean databaseSelected, boolean open) {
+        return inTransaction || databaseSelected || (pipeline == PipelineState.PINNED && open);
     }
 
     private StatefulRedisConnection<byte[], byte[]> nonExclusiveConnection(boolean mayBlock) {

@@ -13,7 +13,7 @@ import org.springframework.data.redis.connection.SubscriptionListener;
 import org.springframework.data.redis.connection.util.AbstractSubscription;
 
 /**
- * A pub/sub subscription that was requested while Redis had no primary. It subscribes on the server as soon as a primary is available.
+ * A pub/sub subscription that was requested while Redis was down. It subscribes on the server as soon as a primary is available.
  * Thread-safe.
  *
  * <p>The listener gets its confirmation at once; otherwise a listener container, and with it the application, would not start. This is

@@ -10,16 +10,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class ExclusiveLease {
 
-    private final ViewConnections connections;
     private final TransactionLimit limit;
     private final Exclusive<byte[], byte[]> exclusive;
     private final AtomicBoolean holdsPermit;
     private final Thread owner = Thread.currentThread();
-    private boolean hasBlockingTimeout;
 
     /** @param key selects the shard; null if none is known yet */
     ExclusiveLease(ViewConnections connections, TransactionLimit limit, byte @Nullable [] key) {
-        this.connections = connections;
         this.limit = limit;
         this.holdsPermit = new AtomicBoolean(limit.acquire());
         try {
@@ -36,13 +33,6 @@ final class ExclusiveLease {
 
     boolean isOpen() {
         return exclusive.connection().isOpen();
-    }
-
-    void useBlockingTimeout(boolean blocking) {
-        if (blocking != hasBlockingTimeout) {
-            hasBlockingTimeout = blocking;
-            exclusive.connection().setTimeout(blocking ? connections.maxTimeout() : connections.timeout());
-        }
     }
 
     /**

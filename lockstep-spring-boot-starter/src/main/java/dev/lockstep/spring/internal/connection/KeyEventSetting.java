@@ -44,7 +44,7 @@ public final class KeyEventSetting implements LockstepListener {
     private @Nullable Object interceptConfigCommand(
             RedisServerCommands commands, Method method, @Nullable Object[] arguments, PrimaryAwaiter primaryAwaiter)
             throws Throwable {
-        boolean primaryAvailable = primaryAwaiter.awaitBriefly();
+        boolean primaryAvailable = primaryAwaiter.awaitUnlessDown();
         if (method.getName().equals("setConfig")) {
             requestedFlags = String.valueOf(arguments[1]);
             if (!primaryAvailable) {

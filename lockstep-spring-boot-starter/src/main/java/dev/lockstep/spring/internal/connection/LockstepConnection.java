@@ -39,6 +39,9 @@ import org.springframework.data.redis.connection.lettuce.LettuceSentinelConnecti
  */
 public final class LockstepConnection extends LettuceConnection {
 
+    /** Spring Data would apply one timeout to all commands. The client ends each call itself, and says whether it ran. */
+    private static final long NO_TIMEOUT_MILLIS = TimeUnit.DAYS.toMillis(36_500);
+
     private static final long WATCH_RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
     /**
@@ -46,7 +49,6 @@ public final class LockstepConnection extends LettuceConnection {
      */
     private final ConnectionSelector selector;
 
-    private final long timeoutNanos;
     private final LettuceConnectionProvider pubSubProvider;
     private final PrimaryAwaiter primaryAwaiter;
     /** Intercepts CONFIG commands for {@code notify-keyspace-events}, to keep that setting across failovers. */
@@ -61,23 +63,20 @@ public final class LockstepConnection extends LettuceConnection {
     private @Nullable DeferredSubscription deferredSubscription;
 
     /**
-     * @param timeoutMillis longer than that of any call, so that Lockstep's more informative timeout fires first
      * @param isCluster whether this is known to be a Redis Cluster
      * @param cluster opens Spring's own connection for cross-slot commands; null if this is known not to be a cluster
      */
     public LockstepConnection(
             ConnectionSelector selector,
             LettuceConnectionProvider pubSubProvider,
-            long timeoutMillis,
             int database,
             PrimaryAwaiter primaryAwaiter,
             KeyEventSetting keyEventSetting,
             BooleanSupplier isCluster,
             @Nullable Supplier<RedisClusterConnection> cluster,
             @Nullable KeyCommandListener keyCommandListener) {
-        super(selector.shared(), pubSubProvider, timeoutMillis, database);
+        super(selector.shared(), pubSubProvider, NO_TIMEOUT_MILLIS, database);
         this.selector = selector;
-        this.timeoutNanos = TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
         this.pubSubProvider = pubSubProvider;
         this.primaryAwaiter = primaryAwaiter;
         this.keyEventSetting = keyEventSetting;
@@ -143,11 +142,10 @@ public final class LockstepConnection extends LettuceConnection {
             beginTransaction(key);
             try {
                 super.watch(keys);
-                selector.setWatching(true);
                 return;
             } catch (RedisConnectionFailureException notExecuted) {
                 if (!isFirstWatch
-                        || System.nanoTime() - startNanos > timeoutNanos
+                        || System.nanoTime() - startNanos > selector.timeout().toNanos()
                         || Thread.currentThread().isInterrupted()) {
                     throw notExecuted;
                 }
@@ -226,7 +224,6 @@ public final class LockstepConnection extends LettuceConnection {
     @Override
     public void unwatch() {
         if (selector.isInTransaction()) {
-            selector.setWatching(false);
             super.unwatch();
             if (!isQueueing()) {
                 selector.endTransaction();
@@ -249,20 +246,28 @@ public final class LockstepConnection extends LettuceConnection {
     }
 
     /**
-     * Subscribes now if a primary is available, and otherwise in the background once there is one. In a state that forbids subscribing, the
+     * Subscribes now, or in the background once there is a primary if Redis is down. In a state that forbids subscribing, the
      * call goes to Spring Data, which throws.
      */
     private void subscribeOrDefer(
             MessageListener listener, Runnable subscribeNow, Consumer<Subscription> subscribeLater) {
-        if (isSubscribed() || isQueueing() || isPipelined() || primaryAwaiter.awaitBriefly()) {
+        if (isSubscribed() || isQueueing() || isPipelined()) {
+            subscribeNow.run();
+            return;
+        }
+        boolean subscribed = primaryAwaiter.tryUnlessDown(() -> {
             try {
                 subscribeNow.run();
-                return;
+                return true;
             } catch (RedisConnectionFailureException unavailable) {
                 if (isSubscribed()) {
                     throw unavailable;
                 }
+                return false;
             }
+        });
+        if (subscribed) {
+            return;
         }
         DeferredSubscription deferred =
                 new DeferredSubscription(listener, primaryAwaiter, () -> openSubscription(listener));

@@ -1,52 +1,73 @@
 package dev.lockstep.spring.internal.connection;
 
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.View;
 import io.lettuce.core.RedisCommandExecutionException;
+import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Waits for a primary while an application starts. Start-up work on Redis waits a moment for one. If there is none, the application
- * continues, and the work runs when a primary appears. Thread-safe.
+ * Waits for a primary while an application starts. Start-up work waits for a Redis that is slow or failing over. If Redis is down, the
+ * application continues, and the work runs when a primary appears. Thread-safe.
  */
 public final class PrimaryAwaiter implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(PrimaryAwaiter.class);
 
-    /** Long enough to discover the primary of a healthy deployment, even in a cold JVM. */
-    private static final Duration BRIEF_WAIT = Duration.ofSeconds(1);
+    /** A healthy deployment may look as if it were down for a moment, while the client discovers it. */
+    private static final Duration PING_TIMEOUT = Duration.ofSeconds(1);
+
+    /** Lettuce's default for a connection's handshake. A server that is silent for this long counts as down. */
+    private static final Duration MAX_SILENCE = Duration.ofSeconds(60);
 
     private static final long RETRY_DELAY_MILLIS = 100;
 
-    private final View<String, String> view;
+    private final Lockstep lockstep;
 
-    private CompletableFuture<Void> available = CompletableFuture.completedFuture(null);
+    private volatile CompletableFuture<Void> available = CompletableFuture.completedFuture(null);
 
     private volatile boolean closed;
 
-    public PrimaryAwaiter(View<String, String> view) {
-        this.view = view;
+    public PrimaryAwaiter(Lockstep lockstep) {
+        this.lockstep = lockstep;
     }
 
-    /** Waits briefly for a primary, and returns whether there is one. Returns false at once while a background wait is running. */
-    public synchronized boolean awaitBriefly() {
-        if (!available.isDone()) {
+    /** Waits for a primary, and returns false if Redis is down. */
+    public boolean awaitUnlessDown() {
+        return tryUnlessDown(() -> true);
+    }
+
+    /** Tries the work while a primary answers, until it succeeds. False if Redis is down, and at once if it is known to be. */
+    boolean tryUnlessDown(BooleanSupplier work) {
+        if (!available.isDone() && lockstep.problem() != null) {
             return false;
         }
-        try {
-            ping(view.within(BRIEF_WAIT));
-            return true;
-        } catch (RedisException e) {
-            log.warn(
-                    "Redis is not responding yet. The application keeps running and will subscribe once Redis is"
-                            + " available. Cause: {}",
-                    e.getMessage());
-            whenAvailable();
-            return false;
-        }
+        long startNanos = System.nanoTime();
+        String cause = "no connection could be opened";
+        do {
+            try {
+                ping(lockstep.primary().within(PING_TIMEOUT));
+                if (work.getAsBoolean()) {
+                    return true;
+                }
+            } catch (NotSentException | RedisCommandTimeoutException | RedisCommandExecutionException e) {
+                cause = String.valueOf(e.getMessage());
+            }
+            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(RETRY_DELAY_MILLIS));
+        } while (!lockstep.isDown()
+                && System.nanoTime() - startNanos < MAX_SILENCE.toNanos()
+                && !Thread.currentThread().isInterrupted());
+        log.warn("Redis is down. The application keeps running and will subscribe once Redis is available. Cause: {}", cause);
+        whenAvailable();
+        return false;
     }
 
     /** Returns a future that completes when a primary answers. It is completed by a background thread, on which callbacks may block. */
@@ -65,7 +86,7 @@ public final class PrimaryAwaiter implements AutoCloseable {
         while (!closed) {
             try {
                 Thread.sleep(RETRY_DELAY_MILLIS);
-                ping(view); // blocks until there is a primary, or times out
+                ping(lockstep.primary()); // blocks until there is a primary, or times out
                 result.complete(null);
                 return;
             } catch (RedisException e) {

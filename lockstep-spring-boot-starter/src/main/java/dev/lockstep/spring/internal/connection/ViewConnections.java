@@ -16,30 +16,15 @@ import org.jspecify.annotations.Nullable;
 public final class ViewConnections {
 
     private final View<String, String> view;
-    private final View<String, String> blockingView;
     private final Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> sharedByCodec = new ConcurrentHashMap<>();
-    private final Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> blockingByCodec = new ConcurrentHashMap<>();
-
     private final Map<Duration, ViewConnections> byTimeout = new ConcurrentHashMap<>();
 
-    /** @param blockingTimeout the timeout of blocking commands such as BLPOP, unless the view's is longer */
-    public ViewConnections(View<String, String> view, Duration blockingTimeout) {
+    public ViewConnections(View<String, String> view) {
         this.view = view;
-        this.blockingView = view.within(blockingTimeout);
-    }
-
-    /** Evaluated for each call, since the view's timeout may follow the servers' configuration. */
-    private boolean isViewTimeoutLonger() {
-        return view.timeout().compareTo(blockingView.timeout()) > 0;
     }
 
     Duration timeout() {
         return view.timeout();
-    }
-
-    /** The longest timeout of any call. */
-    public Duration maxTimeout() {
-        return (isViewTimeoutLonger() ? view : blockingView).timeout();
     }
 
     /** The same connections, for calls that must end within this time. */
@@ -47,42 +32,29 @@ public final class ViewConnections {
         ViewConnections existing = byTimeout.get(timeout);
         return existing != null
                 ? existing
-                : byTimeout.computeIfAbsent(timeout, any -> new ViewConnections(view.within(any), any));
+                : byTimeout.computeIfAbsent(timeout, any -> new ViewConnections(view.within(any)));
     }
 
-    /** The shared connection for non-blocking commands. */
+    /** The connection that all callers share. The application may have closed the last one through getNativeConnection(). */
+    @SuppressWarnings("unchecked")
     public <K, V> StatefulRedisConnection<K, V> shared(RedisCodec<K, V> codec) {
-        return getOrOpen(sharedByCodec, view, codec);
-    }
-
-    /** The shared connection for blocking commands. */
-    public <K, V> StatefulRedisConnection<K, V> blocking(RedisCodec<K, V> codec) {
-        return isViewTimeoutLonger() ? shared(codec) : getOrOpen(blockingByCodec, blockingView, codec);
+        var connection = (StatefulRedisConnection<K, V>) sharedByCodec.get(codec);
+        if (connection == null || !connection.isOpen()) {
+            connection = view.codec(codec).connection();
+            sharedByCodec.put(codec, connection);
+        }
+        return connection;
     }
 
     /** A connection for the blocking commands of one caller, which may close it. */
     StatefulRedisConnection<byte[], byte[]> openBlockingConnection() {
-        return (isViewTimeoutLonger() ? view : blockingView).bytes().connection();
+        return view.bytes().connection();
     }
 
     /** A connection for one pipeline, whose commands keep their order even around blocking ones. */
     StatefulRedisConnection<byte[], byte[]> openPipeline() {
         StatefulRedisConnection<byte[], byte[]> connection = view.bytes().connection();
         connection.setAutoFlushCommands(false);
-        return connection;
-    }
-
-    /** Returns the cached connection, or opens one. The application may have closed the cached one through getNativeConnection(). */
-    @SuppressWarnings("unchecked")
-    private static <K, V> StatefulRedisConnection<K, V> getOrOpen(
-            Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> byCodec,
-            View<String, String> view,
-            RedisCodec<K, V> codec) {
-        var connection = (StatefulRedisConnection<K, V>) byCodec.get(codec);
-        if (connection == null || !connection.isOpen()) {
-            connection = view.codec(codec).connection();
-            byCodec.put(codec, connection);
-        }
         return connection;
     }
 

@@ -4,7 +4,6 @@ import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.internal.EffectiveSettings;
 import dev.lockstep.spring.internal.config.ClientProperties;
-import dev.lockstep.spring.internal.config.Preset;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.spring.internal.config.ReplicaFactories;
 import dev.lockstep.spring.internal.reflect.PrivateField;
@@ -73,7 +72,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         }
     }
 
-    /** The report's lines, keyed by {@code defaults}, {@code factory NAME}, {@code cache NAME} or {@code ignored PROPERTY}. Contacts no server. */
+    /** The report's lines, keyed by {@code factory NAME}, {@code cache NAME} or {@code ignored PROPERTY}. Contacts no server. */
     public Map<String, String> entries() {
         return report().entries();
     }
@@ -88,11 +87,6 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         });
 
         Map<String, String> entries = new LinkedHashMap<>();
-        Map<String, Object> preset = Preset.applied(context.getEnvironment());
-        if (!preset.isEmpty()) {
-            entries.put(
-                    "defaults", preset.entrySet().stream().map(Object::toString).collect(Collectors.joining(", ")));
-        }
         List<LockstepConnectionFactory> factories = new ArrayList<>();
         boolean allCreated = true;
         boolean hasWarning = false;
@@ -122,7 +116,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
                                     beans.getBean(LockstepProperties.class),
                                     client));
         }
-        if (client.replaceRedissonFactory() && !beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
+        if (RedissonConfiguration.isRequested(context.getEnvironment()) && !beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
             ignored.put(
                     RedissonConfiguration.PROPERTY,
                     "It applies only if the application's single connection factory is declared as a"
@@ -176,8 +170,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         }
         if (RedissonConfiguration.isApplicable(beans)
                 && !beans.getBean(ClientProperties.class).replaceRedissonFactory()) {
-            return FactoryStatus.bypassing("Set " + RedissonConfiguration.PROPERTY
-                    + "=true to use Lockstep for templates, caches and listeners. The RedissonClient is not affected");
+            return new FactoryStatus(WITHOUT_LOCKSTEP + RedissonConfiguration.PROPERTY + " is false", false);
         }
         if (type == LettuceConnectionFactory.class) {
             return FactoryStatus.bypassing(

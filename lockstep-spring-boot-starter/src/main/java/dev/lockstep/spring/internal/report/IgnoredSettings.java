@@ -4,7 +4,6 @@ import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.internal.ForeignVariableBindHandler;
 import dev.lockstep.spring.internal.config.ClientProperties;
-import dev.lockstep.spring.internal.config.Preset;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.ClientOptions;
@@ -74,13 +73,8 @@ public final class IgnoredSettings {
                 ignored.put(PREFIX + (configured.size() == 1 ? joined : "{" + joined + "}"), reason);
             }
         });
-        if (environment.containsProperty(TIMEOUT_PROPERTY)) {
-            ignored.put(
-                    TIMEOUT_PROPERTY,
-                    "It does not apply to Lockstep calls, which time out after lockstep.timeout ("
-                            + describeTimeout(
-                                    factories.get(0).internals().deployment().timeout(), client)
-                            + "). " + FAIL_FAST_ADVICE);
+        if (environment.containsProperty(TIMEOUT_PROPERTY) && lockstepProperties.timeout() != null) {
+            ignored.put(TIMEOUT_PROPERTY, "lockstep.timeout replaces it");
         }
         if (StringUtils.hasText(client.preferReplicas())
                 && factories.stream().noneMatch(LockstepConnectionFactory::readsFromReplicas)) {
@@ -93,7 +87,7 @@ public final class IgnoredSettings {
                 && !lockstepProperties.durability().isEnabled()) {
             ignored.put("lockstep.durability.timeout", "It applies only if lockstep.durability.replicas is set");
         }
-        if (client.holdWhenIsolated()
+        if (Binder.get(environment).bind("lockstep.hold-when-isolated", Boolean.class).orElse(false)
                 && factories.stream()
                         .noneMatch(factory -> factory.internals().deployment().mode() == Deployment.Mode.SENTINEL)) {
             ignored.put("lockstep.hold-when-isolated", "It applies only to Sentinel");
@@ -110,51 +104,18 @@ public final class IgnoredSettings {
                 property -> ignored.put(property.getName().toString(), "No connection factory uses Lockstep")));
         Binder.get(environment).bind("lockstep", Bindable.of(LockstepProperties.class), tracking);
         Binder.get(environment).bind("lockstep", Bindable.of(ClientProperties.class), tracking);
-        ignored.keySet().removeAll(Preset.applied(environment).keySet());
         ignored.remove("lockstep.enabled");
         ignored.remove(RedissonConfiguration.PROPERTY);
         return ignored;
     }
 
-    private static String describeTimeout(Duration timeout, ClientProperties client) {
-        return timeout.toMillis() + " ms" + (client.waitForFailover() ? ", or as long as a failover needs" : "");
-    }
-
-    /** Warns about Lettuce options that Lockstep ignores, above all those that would make calls fail instead of waiting for a failover. */
-    public static void warnOfOptions(
-            Environment environment,
-            LettuceClientConfiguration client,
-            LockstepProperties lockstepProperties,
-            ClientProperties properties) {
-        String callTimeout = describeTimeout(lockstepProperties.timeout(), properties);
-        List<String> options = new ArrayList<>(
-                client.getClientOptions().map(IgnoredSettings::failFastOptions).orElse(List.of()));
-        Duration propertyTimeout = Binder.get(environment)
-                .bind(TIMEOUT_PROPERTY, Duration.class)
-                .orElse(RedisURI.DEFAULT_TIMEOUT_DURATION);
-        Duration commandTimeout = client.getCommandTimeout();
-        if (!commandTimeout.isZero()
-                && commandTimeout.compareTo(lockstepProperties.timeout()) < 0
-                && properties.maxWaitingThreads() == null) {
-            log.warn(
-                    "During a failover, calls wait for up to lockstep.timeout ({}) instead of the {} ms configured"
-                            + " in Spring, and may block all threads of a web server. Set"
-                            + " lockstep.max-waiting-threads=50 to limit the blocked threads, or"
-                            + " lockstep.timeout={}ms to fail sooner",
-                    callTimeout,
-                    commandTimeout.toMillis(),
-                    commandTimeout.toMillis());
-        }
-        if (!commandTimeout.equals(propertyTimeout)
-                && !commandTimeout.isZero()
-                && commandTimeout.compareTo(lockstepProperties.timeout()) < 0) {
-            options.add("commandTimeout");
-        }
+    /** Warns about the Lettuce options that would make calls fail instead of waiting for a failover. */
+    public static void warnOfOptions(LettuceClientConfiguration client) {
+        List<String> options =
+                client.getClientOptions().map(IgnoredSettings::failFastOptions).orElse(List.of());
         if (!options.isEmpty()) {
             log.warn(
-                    "During a failover, calls wait for up to lockstep.timeout ({}). Lockstep ignores the Lettuce"
-                            + " options that would make them fail sooner: {}. {}",
-                    callTimeout,
+                    "Calls wait out a failover. Lockstep ignores the Lettuce options that would make them fail sooner: {}. {}",
                     String.join(", ", options),
                     FAIL_FAST_ADVICE);
         }
