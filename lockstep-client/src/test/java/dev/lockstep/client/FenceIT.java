@@ -37,19 +37,35 @@ class FenceIT {
     }
 
     @Test
-    void aRepeatedWriteIsNotOvertakenByItsFormerSelf() throws Exception {
+    void aLaterWriteIsNotOvertakenByAnUnansweredOne() throws Exception {
         try (Lockstep cache = Lockstep.connect(redis.uri())) {
             var async = cache.primary().async();
             async.set("key", "0").get(5, TimeUnit.SECONDS);
             List<LinkConnection> held = holdOpenConnections();
             RedisFuture<String> first = async.set("key", "1"); // its bytes are on their way, for a long time
-            RedisFuture<String> second = async.set("key", "2");
 
-            assertThat(second.get(15, TimeUnit.SECONDS)).isEqualTo("OK"); // over another connection
-            assertThat(first.get(15, TimeUnit.SECONDS)).isEqualTo("OK");
+            assertThatThrownBy(() -> first.get(15, TimeUnit.SECONDS)).hasCauseInstanceOf(OutcomeUnknownException.class);
+            assertThat(async.set("key", "2").get(15, TimeUnit.SECONDS)).isEqualTo("OK"); // over another connection
             deliver(held);
 
             assertThat(cache.primary().sync().get("key")).isEqualTo("2");
+        }
+    }
+
+    @Test
+    void anUnansweredSetDoesNotBringBackAKeyThatAnotherClientHasDeleted() {
+        try (Lockstep cache = Lockstep.connect(redis.uri())) {
+            cache.primary().sync().ping();
+            List<LinkConnection> open = link().connections();
+            open.forEach(LinkConnection::holdReplies);
+            RedisFuture<String> unanswered = cache.primary().async().set("job", "1");
+            await().until(() -> Long.valueOf(1).equals(server.command("DEL", "job")));
+
+            open.forEach(LinkConnection::reset);
+
+            assertThatThrownBy(() -> unanswered.get(15, TimeUnit.SECONDS))
+                    .hasCauseInstanceOf(OutcomeUnknownException.class);
+            assertThat(cache.primary().sync().get("job")).isNull();
         }
     }
 

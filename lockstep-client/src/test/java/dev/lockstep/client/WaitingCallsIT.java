@@ -13,15 +13,22 @@ import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.XReadArgs;
+import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.Executors;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.condition.EnabledForJreRange;
+import org.junit.jupiter.api.condition.JRE;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
@@ -58,35 +65,102 @@ class WaitingCallsIT {
     }
 
     @Test
-    void callsOutlastTheConfiguredTimeoutOnlyIfAskedTo() {
+    void callsWaitOutAFailoverUnlessATimeoutIsSet() {
         try (LocalDeployment redis =
                         LocalRedis.sentinel().downAfter(Duration.ofSeconds(4)).start();
-                LogLines log = new LogLines("dev.lockstep");
-                Lockstep warned = builder(redis, 1).connectLater();
-                Lockstep longEnough = builder(redis, 7).connectLater();
+                Lockstep unset = Lockstep.builder(redis.uri()).connect();
+                Lockstep optedOut = Lockstep.builder(redis.uri()).waitForFailover(false).connect();
+                Lockstep fixed = builder(redis, 1).connectLater();
                 Lockstep waiting = builder(redis, 1).waitForFailover(true).connectLater()) {
-            var commands = waiting.primary().sync();
-            await().atMost(BOUND)
-                    .until(() -> Stream.of(warned, longEnough, waiting).allMatch(each -> each.problem() == null));
+            await().atMost(BOUND).until(() -> fixed.problem() == null && waiting.problem() == null);
+            assertThat(unset.primary().timeout()).hasSeconds(16);
             assertThat(waiting.primary().timeout()).hasSeconds(16);
+            assertThat(optedOut.primary().timeout()).hasSeconds(15);
             redis.primary().kill();
-            await().atMost(BOUND).until(() -> warned.problem() != null && waiting.problem() != null);
+            await().atMost(BOUND).until(() -> fixed.problem() != null && waiting.problem() != null);
 
-            var plain = warned.primary().async().get("n").toCompletableFuture();
+            var plain = fixed.primary().async().get("n").toCompletableFuture();
             var explicit = waiting.primary()
                     .within(Duration.ofSeconds(1))
                     .async()
                     .get("n")
                     .toCompletableFuture();
-            assertThat(commands.set("n", "1")).isEqualTo("OK");
+            assertThat(waiting.primary().sync().set("n", "1")).isEqualTo("OK");
 
             assertThatThrownBy(plain::join).hasMessageContaining("timeout of 1 s");
             assertThatThrownBy(explicit::join).hasMessageContaining("timeout of 1 s");
-            assertThat(log.containing(
-                            "a failover takes", ":" + redis.sentinels().get(0).port()))
-                    .singleElement()
-                    .asString()
-                    .contains("WARN", "about 6 s (down-after-milliseconds is 4000)", "waitForFailover(true)");
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aShortTimeoutEndsCallsOnlyOnceNoReplicaCanBePromoted(boolean cluster) {
+        Duration detection = Duration.ofSeconds(3);
+        LocalRedis servers = cluster
+                ? LocalRedis.cluster().nodeTimeout(detection)
+                : LocalRedis.sentinel().replicas(1).downAfter(detection);
+        try (LocalDeployment redis = servers.start();
+                Lockstep cache = Lockstep.builder(redis.uri())
+                        .timeoutWithoutFailover(Duration.ofSeconds(1))
+                        .connect()) {
+            int slot = SlotHash.getSlot("n");
+            LocalServer first = cluster ? redis.primary(slot) : redis.primary();
+            LocalServer second = redis.replicas(first).get(0);
+            cache.primary().writing(Durability.allReplicas()).sync().incr("n");
+
+            first.kill();
+            await().atMost(BOUND).until(() -> cache.problem() != null);
+            assertThat(cache.isDown()).isFalse();
+            assertThat(cache.primary().sync().incr("n")).isEqualTo(2);
+
+            second.kill();
+            await().atMost(BOUND).until(() -> cache.problem() != null);
+            assertThatThrownBy(() -> cache.primary().sync().incr("n")).hasMessageContaining("timeout of 1 s");
+            assertThatThrownBy(() -> cache.exclusive("n")).hasMessageContaining("timeout of 1 s");
+        }
+    }
+
+    @Test
+    @SuppressWarnings("unchecked") // the varargs of xread
+    void aBlockingCommandGetsItsOwnTimeOnTop() {
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                Lockstep cache = builder(redis, 1).connectLater();
+                Lockstep other = builder(redis, 30).connect()) {
+            await().atMost(BOUND).until(() -> cache.problem() == null);
+            var commands = cache.primary().sync();
+            var forever = onThreads(1, i -> commands.blpop(0, "jobs").getValue()).get(0);
+            var stream = onThreads(
+                    1, i -> commands.xread(XReadArgs.Builder.block(3000), XReadArgs.StreamOffset.latest("events")));
+            try (var exclusive = cache.exclusive()) {
+                assertThat(exclusive.sync().bzpopmin(3, "scores")).isNull();
+            }
+
+            other.primary().sync().rpush("jobs", "job");
+
+            assertThat(stream.get(0).join()).isEqualTo(List.of());
+            assertThat(forever.join()).isEqualTo("job");
+        }
+    }
+
+    @Test
+    @EnabledForJreRange(min = JRE.JAVA_21)
+    void virtualThreadsAreLimitedOnlyByMemory() throws Exception {
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                Lockstep cache = builder(redis, 90).maxWaitingThreads(2).connect()) {
+            redis.primary().kill();
+            await().atMost(BOUND).until(() -> cache.problem() != null);
+            var threads = (Executor) Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+            var calls = IntStream.range(0, 70_000)
+                    .mapToObj(i -> CompletableFuture.supplyAsync(() -> cache.primary().sync().incr("n"), threads))
+                    .toList();
+            await().atMost(BOUND).until(() -> cache.stats().callsHeld() == calls.size() || calls.stream().anyMatch(CompletableFuture::isDone));
+            var platform = admitted(onThreads(3, i -> cache.primary().sync().incr("n")), NoPrimaryException.class);
+
+            redis.primary().restart();
+
+            calls.forEach(CompletableFuture::join);
+            platform.forEach(CompletableFuture::join);
+            assertThat(cache.primary().sync().get("n")).isEqualTo("70002");
         }
     }
 

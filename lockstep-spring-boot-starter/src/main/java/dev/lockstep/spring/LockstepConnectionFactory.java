@@ -82,7 +82,6 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** Recognizes this deployment's replication positions in a request's read-your-writes token. */
     private final TokenPartMatcher tokenMatcher;
 
-    private final CallbackThreads callbackThreads = new CallbackThreads();
     private final FactoryInternals internals = new Internals();
     private final AtomicReference<CompletableFuture<?>> backgroundWork =
             new AtomicReference<>(CompletableFuture.completedFuture(null));
@@ -286,7 +285,7 @@ public class LockstepConnectionFactory extends FactorySettings {
             boolean blocking) {
         ReactiveCrossSlotFallback crossSlotFallback =
                 new ReactiveCrossSlotFallback(() -> clusterFactory().getReactiveClusterConnection());
-        return new ReactiveCalls(connections, crossSlotFallback, callbackThreads, lockstep::topology, blocking)
+        return new ReactiveCalls(connections, crossSlotFallback, new CallbackThreads(), lockstep::topology, blocking)
                 .connection();
     }
 

@@ -43,6 +43,9 @@ final class Operation {
 
     boolean onWire;
 
+    /** Its latest attempt. */
+    Socket.Request lastWrite;
+
     /** Whether a cluster that was down has refused it, or a proxy that had no primary for it. */
     boolean metOutage;
 

@@ -78,6 +78,10 @@ final class Promises {
         }
         boolean repeatable = call.kind == Operation.Kind.SET && servers.allowFence();
         require(repeatable || call.executions.isEmpty(), 8, () -> call + " has run twice");
+        require(
+                call.executions.stream().noneMatch(earlier -> earlier.term.equals(write.term)),
+                8,
+                () -> call + " has run twice on one primary");
         require(!isRefused(call), 13, () -> call + " has run, although no history shows whether a replica has it");
         require(!(call.failure instanceof NotSentException), 10, () -> call + " has run after a NotSentException");
         for (Write before = write.replaced; before != null; before = before.replaced) {
@@ -241,9 +245,15 @@ final class Promises {
                     || (call.kind == Operation.Kind.SET
                             && call.caller.confirmations == 0
                             && servers.allowFence()
+                            && !hasReconnectedToItsServer(call)
                             && !failure.getMessage().contains("upstream failure"));
             require(timedOut || mayBeFull || !repeatable, 6, () -> call + " was not repeated");
         }
+    }
+
+    private static boolean hasReconnectedToItsServer(Operation call) {
+        Server server = call.lastWrite.socket().server;
+        return server != null && call.caller.client.roundTripFrom[server.number] > call.lastWrite.sentAt;
     }
 
     private static boolean isRollback(Throwable failure) {

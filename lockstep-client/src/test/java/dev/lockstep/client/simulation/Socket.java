@@ -49,6 +49,10 @@ final class Socket implements Connection {
             this.operation = operation;
         }
 
+        Socket socket() {
+            return Socket.this;
+        }
+
         Server server() {
             return ranOn;
         }
@@ -190,6 +194,9 @@ final class Socket implements Connection {
     public void writeTogether(List<? extends RedisCommand<?, ?, ?>> commands, int length) {
         for (RedisCommand<?, ?, ?> command : commands) {
             Request request = new Request(command, Resp.words(command), client.operationOf(command));
+            if (request.operation != null) {
+                request.operation.lastWrite = request;
+            }
             unanswered.add(command);
             if (!dropped && !closedAtServer) {
                 toServer.add(request);

@@ -19,6 +19,7 @@ final class Write {
 
     final Server server;
     final int epoch;
+    final String term;
     final long offset;
     final long at;
 
@@ -42,6 +43,7 @@ final class Write {
         this.operation = operation;
         this.server = server;
         this.epoch = server.epoch;
+        this.term = server.term();
         this.offset = server.offset;
         this.at = at;
     }

@@ -36,6 +36,10 @@ public final class CallFailures {
                     ? aborted(call, state, when + ". " + BLOCKED_LOOP_HINT, "")
                     : aborted(call, state, when, "the I/O thread did not process it. " + BLOCKED_LOOP_HINT);
         }
+        if (state instanceof CallState.Sent && call.traits.blocks(call.request)) {
+            return aborted(
+                    call, state, when + ". To block for longer, increase the timeout with View.within(Duration)", "");
+        }
         CallDestination destination = call.destination();
         return aborted(
                 call,

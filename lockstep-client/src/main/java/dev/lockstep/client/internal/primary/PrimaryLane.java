@@ -179,12 +179,17 @@ public final class PrimaryLane {
         if (outcome instanceof HeldCallQueue.Outcome.Rejected rejected) {
             refuse(call, "there is no primary, and " + rejected.reason());
         } else if (outcome == HeldCallQueue.Outcome.Accepted.HELD) {
-            if (!call.isReplicaRead() || !call.replicaRead().wasRerouted()) {
-                shard.counters.callsHeld.increment();
-            }
             if (state == State.BACKEND_DOWN) {
-                shard.scheduler.schedule(0, this::sendBypassingCalls);
+                shard.scheduler.schedule(0, () -> bypassOrCount(call));
+            } else {
+                countHeld(call);
             }
+        }
+    }
+
+    private void countHeld(Call call) {
+        if (!call.isReplicaRead() || !call.replicaRead().wasRerouted()) {
+            shard.counters.callsHeld.increment();
         }
     }
 
@@ -196,8 +201,11 @@ public final class PrimaryLane {
         }
     }
 
-    private synchronized void sendBypassingCalls() {
+    private synchronized void bypassOrCount(Call call) {
         heldCalls.takeArrivals();
+        if (call.isHeld()) {
+            countHeld(call);
+        }
     }
 
     /** Sends the call ahead of the held ones if it avoids a proxy's unavailable backend. */

@@ -7,7 +7,6 @@ import dev.lockstep.spring.internal.connection.InterfaceProxy;
 import dev.lockstep.spring.internal.connection.ReactiveCrossSlotFallback;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
-import io.lettuce.core.XReadArgs.StreamOffset;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
 import io.lettuce.core.cluster.SlotHash;
@@ -83,10 +82,12 @@ public record ReactiveCalls(
 
     /**
      * Chooses one thread per shard, which keeps its replies in order. The thread that emits a reply cannot decide this: Lettuce emits a
-     * quick reply on the subscriber's thread. Blocking reads share the thread too, since Spring's {@code StreamReceiver} reorders entries
-     * that arrive while another thread, such as that of an acknowledgement, requests more.
+     * quick reply on the subscriber's thread.
      */
     private Scheduler callbackThread(@Nullable Object @Nullable [] arguments) {
+        if (blocking) {
+            return callbackThreads.next(); // each has its own connection
+        }
         Topology current = topology.get();
         ByteBuffer key = current.shards().size() > 1 ? firstKey(arguments) : null;
         Shard shard = key == null ? null : current.shardOf(SlotHash.getSlot(key.duplicate()));
@@ -98,8 +99,7 @@ public record ReactiveCalls(
             if (arguments[i] instanceof ByteBuffer key) {
                 return key;
             }
-            Object first = arguments[i] instanceof Object[] keys && keys.length > 0 ? keys[0] : null;
-            if ((first instanceof StreamOffset<?> stream ? stream.getName() : first) instanceof ByteBuffer key) {
+            if (arguments[i] instanceof Object[] keys && keys.length > 0 && keys[0] instanceof ByteBuffer key) {
                 return key;
             }
         }
