@@ -33,12 +33,22 @@ class CallerLocksIT {
 
     /** The locks under which the client takes others, in its order. The test would deadlock in another. */
     private static final List<String> OUTER_LOCKS = List.of(
-            "RoutingTable", "ClusterRouter", "SlotHandoff", "TrackedLane", "PrimaryLane", "KeyRepair", "ReplicaRouter", "ReplicaLane", "ShardHistory");
+            "RoutingTable",
+            "ClusterRouter",
+            "SlotHandoff",
+            "TrackedLane",
+            "PrimaryLane",
+            "KeyRepair",
+            "ReplicaRouter",
+            "ReplicaLane",
+            "ShardHistory");
 
     @ParameterizedTest
     @CsvSource({"standalone, true", "standalone, false", "cluster, false"})
     void callsAreMadeWhileAllMonitorsOfTheClientAreHeld(String kind, boolean primaryIsUp) throws Exception {
-        LocalRedis servers = kind.equals("cluster") ? LocalRedis.cluster().replicas(0) : LocalRedis.standalone().replicas(1);
+        LocalRedis servers = kind.equals("cluster")
+                ? LocalRedis.cluster().replicas(0)
+                : LocalRedis.standalone().replicas(1);
         try (LocalDeployment redis = servers.start();
                 Lockstep cache = Lockstep.connect(redis.uri())) {
             StatefulRedisConnection<String, String> pipeline = cache.replica().connection();
@@ -64,13 +74,18 @@ class CallerLocksIT {
                 cache.primary().async().hscan("key", ScanCursor.of("7"));
                 cache.replica().async().set("key", "value");
                 cache.replica().async().get("other");
-                cache.replica().reading(Consistency.boundedStaleness(Duration.ofSeconds(1))).async().get("other");
+                cache.replica()
+                        .reading(Consistency.boundedStaleness(Duration.ofSeconds(1)))
+                        .async()
+                        .get("other");
                 cache.newSession(token).replica().async().get("key");
                 pipeline.async().get("key");
                 pipeline.async().set("key", "value");
             };
             whileHolding(
-                    parts.stream().sorted(Comparator.comparingInt(CallerLocksIT::lockOrder)).iterator(),
+                    parts.stream()
+                            .sorted(Comparator.comparingInt(CallerLocksIT::lockOrder))
+                            .iterator(),
                     () -> assertThat(CompletableFuture.runAsync(calls, task -> new Thread(task).start()))
                             .succeedsWithin(BOUND));
         }

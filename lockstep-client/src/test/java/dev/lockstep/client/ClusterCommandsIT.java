@@ -76,6 +76,15 @@ class ClusterCommandsIT {
     }
 
     @Test
+    void aWriteThatIsCancelledAtOnceIsStillSent() {
+        for (int i = 0; i < 500; i++) {
+            cache.primary().async().incr("cancelled").cancel(false);
+        }
+
+        assertThat(cache.primary().sync().get("cancelled")).isEqualTo("500");
+    }
+
+    @Test
     void aValueIsReadBackFromThePrimaryAndFromAReplica() {
         for (int i = 0; i < 100; i++) {
             cache.primary().sync().set("foo" + i, "bar" + i);

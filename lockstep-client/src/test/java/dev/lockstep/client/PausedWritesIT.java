@@ -92,7 +92,8 @@ class PausedWritesIT {
                             () -> {
                                 long count = 0;
                                 while (!stop.get()) {
-                                    assertThat(cache.primary().sync().incr("n" + i)).isEqualTo(++count);
+                                    assertThat(cache.primary().sync().incr("n" + i))
+                                            .isEqualTo(++count);
                                 }
                                 return count;
                             },

@@ -9,7 +9,6 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.XReadArgs;
@@ -69,7 +68,8 @@ class WaitingCallsIT {
         try (LocalDeployment redis =
                         LocalRedis.sentinel().downAfter(Duration.ofSeconds(4)).start();
                 Lockstep unset = Lockstep.builder(redis.uri()).connect();
-                Lockstep optedOut = Lockstep.builder(redis.uri()).waitForFailover(false).connect();
+                Lockstep optedOut =
+                        Lockstep.builder(redis.uri()).waitForFailover(false).connect();
                 Lockstep fixed = builder(redis, 1).connectLater();
                 Lockstep waiting = builder(redis, 1).waitForFailover(true).connectLater()) {
             await().atMost(BOUND).until(() -> fixed.problem() == null && waiting.problem() == null);
@@ -128,7 +128,8 @@ class WaitingCallsIT {
                 Lockstep other = builder(redis, 30).connect()) {
             await().atMost(BOUND).until(() -> cache.problem() == null);
             var commands = cache.primary().sync();
-            var forever = onThreads(1, i -> commands.blpop(0, "jobs").getValue()).get(0);
+            var forever =
+                    onThreads(1, i -> commands.blpop(0, "jobs").getValue()).get(0);
             var stream = onThreads(
                     1, i -> commands.xread(XReadArgs.Builder.block(3000), XReadArgs.StreamOffset.latest("events")));
             try (var exclusive = cache.exclusive()) {
@@ -147,16 +148,21 @@ class WaitingCallsIT {
     void virtualThreadsAreLimitedOnlyByMemory() throws Exception {
         try (LocalDeployment redis = LocalRedis.standalone().start();
                 Lockstep cache = builder(redis, 90).maxWaitingThreads(2).connect()) {
-            redis.primary().kill();
+            LocalServer server = redis.primary();
+            server.kill();
             await().atMost(BOUND).until(() -> cache.problem() != null);
-            var threads = (Executor) Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
+            var threads = (Executor)
+                    Executors.class.getMethod("newVirtualThreadPerTaskExecutor").invoke(null);
             var calls = IntStream.range(0, 70_000)
-                    .mapToObj(i -> CompletableFuture.supplyAsync(() -> cache.primary().sync().incr("n"), threads))
+                    .mapToObj(i -> CompletableFuture.supplyAsync(
+                            () -> cache.primary().sync().incr("n"), threads))
                     .toList();
-            await().atMost(BOUND).until(() -> cache.stats().callsHeld() == calls.size() || calls.stream().anyMatch(CompletableFuture::isDone));
+            await().atMost(BOUND)
+                    .until(() -> cache.stats().callsHeld() == calls.size()
+                            || calls.stream().anyMatch(CompletableFuture::isDone));
             var platform = admitted(onThreads(3, i -> cache.primary().sync().incr("n")), NoPrimaryException.class);
 
-            redis.primary().restart();
+            server.restart();
 
             calls.forEach(CompletableFuture::join);
             platform.forEach(CompletableFuture::join);

@@ -15,6 +15,7 @@ import dev.lockstep.spring.internal.connection.LazyClusterFactory;
 import dev.lockstep.spring.internal.connection.LockstepConnection;
 import dev.lockstep.spring.internal.connection.PrimaryAwaiter;
 import dev.lockstep.spring.internal.connection.ReactiveCrossSlotFallback;
+import dev.lockstep.spring.internal.connection.StreamCallbacks;
 import dev.lockstep.spring.internal.connection.TransactionLimit;
 import dev.lockstep.spring.internal.connection.ViewConnections;
 import dev.lockstep.spring.internal.session.FactoryInternals;
@@ -82,6 +83,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** Recognizes this deployment's replication positions in a request's read-your-writes token. */
     private final TokenPartMatcher tokenMatcher;
 
+    private final StreamCallbacks streamCallbacks = new StreamCallbacks();
     private final FactoryInternals internals = new Internals();
     private final AtomicReference<CompletableFuture<?>> backgroundWork =
             new AtomicReference<>(CompletableFuture.completedFuture(null));
@@ -218,11 +220,7 @@ public class LockstepConnectionFactory extends FactorySettings {
             super.getConnection(); // throws, and names the state
         }
         awaitInitialConnection();
-        LettuceConnection connection = doCreateLettuceConnection(
-                null,
-                byteArrayProvider,
-                getTimeout(),
-                getDatabase());
+        LettuceConnection connection = doCreateLettuceConnection(null, byteArrayProvider, getTimeout(), getDatabase());
         connection.setConvertPipelineAndTxResults(getConvertPipelineAndTxResults());
         return connection;
     }
@@ -285,7 +283,13 @@ public class LockstepConnectionFactory extends FactorySettings {
             boolean blocking) {
         ReactiveCrossSlotFallback crossSlotFallback =
                 new ReactiveCrossSlotFallback(() -> clusterFactory().getReactiveClusterConnection());
-        return new ReactiveCalls(connections, crossSlotFallback, new CallbackThreads(), lockstep::topology, blocking)
+        return new ReactiveCalls(
+                        connections,
+                        crossSlotFallback,
+                        new CallbackThreads(),
+                        streamCallbacks,
+                        lockstep::topology,
+                        blocking)
                 .connection();
     }
 
@@ -375,8 +379,7 @@ public class LockstepConnectionFactory extends FactorySettings {
 
         @Override
         public ViewConnections connections(Session session, boolean replicasAllowed) {
-            return new ViewConnections(
-                    replicasAllowed ? views.forSession(session) : views.onPrimary(session));
+            return new ViewConnections(replicasAllowed ? views.forSession(session) : views.onPrimary(session));
         }
 
         @Override

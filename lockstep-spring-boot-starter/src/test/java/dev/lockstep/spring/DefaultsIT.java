@@ -9,7 +9,6 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.spring.cache.LockstepCacheAutoConfiguration;
-import dev.lockstep.spring.cache.LockstepCacheProperties;
 import dev.lockstep.spring.internal.config.ClientProperties;
 import dev.lockstep.spring.internal.report.ConfigurationReport;
 import java.time.Duration;
@@ -76,7 +75,8 @@ class DefaultsIT {
 
     @Test
     void theReportMissesNeitherRedissonNorCaches() {
-        application(server).run(application -> assertThat(report(application)).containsOnlyKeys("factory redisConnectionFactory"));
+        application(server)
+                .run(application -> assertThat(report(application)).containsOnlyKeys("factory redisConnectionFactory"));
     }
 
     @Test
@@ -95,12 +95,15 @@ class DefaultsIT {
     })
     void theTimeoutOfASingleServer(String properties, int seconds) {
         application(server, properties.isEmpty() ? new String[0] : properties.split(" ", -1))
-                .run(application -> assertThat(application.getBean(Lockstep.class).primary().timeout()).hasSeconds(seconds));
+                .run(application -> assertThat(
+                                application.getBean(Lockstep.class).primary().timeout())
+                        .hasSeconds(seconds));
     }
 
     @Test
     void springsTimeoutOutlastsAFailoverAndABlockingCommandButNotAnOutage() {
-        try (LocalDeployment group = LocalRedis.sentinel().downAfter(Duration.ofSeconds(3)).start()) {
+        try (LocalDeployment group =
+                LocalRedis.sentinel().downAfter(Duration.ofSeconds(3)).start()) {
             application(group, "spring.data.redis.timeout=1s").run(application -> {
                 StringRedisTemplate template = application.getBean(StringRedisTemplate.class);
                 Lockstep client = application.getBean(Lockstep.class);
@@ -109,7 +112,8 @@ class DefaultsIT {
                 group.primary().kill();
                 await().until(() -> client.problem() != null);
                 assertThat(template.opsForValue().increment("n")).isOne();
-                assertThat(template.opsForList().leftPop("jobs", Duration.ofSeconds(3))).isNull();
+                assertThat(template.opsForList().leftPop("jobs", Duration.ofSeconds(3)))
+                        .isNull();
 
                 group.dataNodes().forEach(LocalServer::kill);
                 await().until(client::isDown);
@@ -153,7 +157,8 @@ class DefaultsIT {
                 try {
                     container.start();
 
-                    assertThat(own.primary().command("PUBLISH", "news", "started")).isEqualTo(1L);
+                    assertThat(own.primary().command("PUBLISH", "news", "started"))
+                            .isEqualTo(1L);
                 } finally {
                     container.destroy();
                 }

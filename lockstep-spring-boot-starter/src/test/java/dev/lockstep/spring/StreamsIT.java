@@ -126,6 +126,36 @@ class StreamsIT {
         }
     }
 
+    @Test
+    void aReceiverKeepsItsOrderWhileItAcknowledgesAndMayBlockToDoSo() {
+        try (LocalDeployment servers = LocalRedis.cluster().replicas(0).start()) {
+            Applications.runner(servers).run(application -> {
+                StringRedisTemplate template = withGroups(application, "async", "blocking");
+                IntStream.range(1, 3000).forEach(number -> order(template, number));
+                var factory = application.getBean(ReactiveRedisConnectionFactory.class);
+                var streams = new ReactiveStringRedisTemplate(factory).opsForStream();
+                var receiver = StreamReceiver.create(
+                        factory,
+                        StreamReceiver.StreamReceiverOptions.builder()
+                                .batchSize(100)
+                                .build());
+
+                var numbers = receiver.receive(Consumer.from("async", "me"), OURS)
+                        .concatMap(order -> streams.acknowledge("async", order)
+                                .thenReturn(Integer.valueOf(order.getValue().get("number"))))
+                        .take(3000, false)
+                        .collectList();
+                var acknowledged = receiver.receive(Consumer.from("blocking", "me"), OURS)
+                        .map(order -> streams.acknowledge("blocking", order).block(SOON))
+                        .take(200, false)
+                        .collectList();
+
+                assertThat(numbers.block(SOON)).isSorted();
+                assertThat(acknowledged.block(SOON)).containsOnly(1L);
+            });
+        }
+    }
+
     @SuppressWarnings("unchecked")
     private void listen(StreamMessageListenerContainer<?, ?> container) {
         var listeners = (StreamMessageListenerContainer<String, MapRecord<String, String, String>>) container;

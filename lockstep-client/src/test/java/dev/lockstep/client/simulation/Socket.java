@@ -91,7 +91,7 @@ final class Socket implements Connection {
     private final ArrayDeque<Object> toClient = new ArrayDeque<>();
     private final ArrayDeque<RedisCommand<?, ?, ?>> unanswered = new ArrayDeque<>();
     private final Set<String> tracked = new HashSet<>();
-    private Server server;
+    Server server;
     private long requestsStallUntil;
     private long repliesStallUntil;
     private long lastTaskAt;

@@ -3,9 +3,6 @@ package dev.lockstep.client.internal.route;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.DeadlineSweeper;
 import dev.lockstep.client.internal.runtime.ClientTimeout;
-import dev.lockstep.topology.Node;
-import dev.lockstep.topology.SentinelView;
-import dev.lockstep.topology.Shard;
 import java.util.List;
 
 /**

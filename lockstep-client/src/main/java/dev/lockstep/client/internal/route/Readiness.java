@@ -17,8 +17,13 @@ import org.jspecify.annotations.Nullable;
 public final class Readiness {
 
     /** A server with one of these problems may only be slow. */
-    private static final Set<ProblemCause> MAY_ANSWER =
-            Set.of(ProblemCause.NONE, ProblemCause.NOT_POLLED, ProblemCause.SLOW_REPLY, ProblemCause.TIMEOUT, ProblemCause.BUSY_SCRIPT, ProblemCause.BUSY_FUNCTION);
+    private static final Set<ProblemCause> MAY_ANSWER = Set.of(
+            ProblemCause.NONE,
+            ProblemCause.NOT_POLLED,
+            ProblemCause.SLOW_REPLY,
+            ProblemCause.TIMEOUT,
+            ProblemCause.BUSY_SCRIPT,
+            ProblemCause.BUSY_FUNCTION);
 
     private Readiness() {}
 
@@ -29,7 +34,8 @@ public final class Readiness {
                 .flatMap(shard -> Stream.ofNullable(shard.primary()))
                 .map(Node::cause);
         return routes.shards().stream().allMatch(shard -> shard.primary.openAddress() == null)
-                && Stream.concat(ofPrimaries, topology.discoveryErrorCauses().stream()).noneMatch(MAY_ANSWER::contains)
+                && Stream.concat(ofPrimaries, topology.discoveryErrorCauses().stream())
+                        .noneMatch(MAY_ANSWER::contains)
                 && !isFailoverPossible(routes);
     }
 

@@ -59,8 +59,7 @@ public class RedissonConfiguration {
      */
     public static @Nullable RedisConnectionFactory fallback(ListableBeanFactory beans, Environment environment) {
         return findRedisson(beans)
-                .filter(factory ->
-                        !isRequested(environment) && whyNotReplaceable(factory) != null)
+                .filter(factory -> !isRequested(environment) && whyNotReplaceable(factory) != null)
                 .orElse(null);
     }
 

@@ -95,7 +95,10 @@ final class RedissonSettings {
         var client = LettuceClientConfiguration.builder();
         client.commandTimeout(retryTime());
         // Redisson reads from replicas by default, and these reads must not move to the primary.
-        values("getReadMode").findFirst().map(Object::toString).filter(mode -> !mode.equals("MASTER"))
+        values("getReadMode")
+                .findFirst()
+                .map(Object::toString)
+                .filter(mode -> !mode.equals("MASTER"))
                 .ifPresent(mode -> client.readFrom(ReadFrom.ANY));
         Optional.ofNullable(resources).ifPresent(client::clientResources);
         text("getClientName").ifPresent(client::clientName);

@@ -28,14 +28,15 @@ import reactor.util.context.Context;
  */
 public final class CallbackThreads {
 
+    static final int COUNT = Math.max(2, Runtime.getRuntime().availableProcessors());
+
     /** For callbacks that need no order relative to commands: Pub/Sub messages and near cache loads. */
     public static final CallbackThreads SHARED = new CallbackThreads();
 
     private static final long IDLE_SECONDS = 5;
 
-    private final List<Scheduler> threads = Stream.generate(CallbackThreads::newThread)
-            .limit(Math.max(2, Runtime.getRuntime().availableProcessors()))
-            .toList();
+    private final List<Scheduler> threads =
+            Stream.generate(CallbackThreads::newThread).limit(COUNT).toList();
     private final AtomicInteger turn = new AtomicInteger();
 
     /** Counts as an event loop, since it serves many callers. Unlike Reactor's threads and like Lettuce's, it tolerates {@code block()}. */

@@ -65,7 +65,9 @@ public final class PrimaryAwaiter implements AutoCloseable {
         } while (!lockstep.isDown()
                 && System.nanoTime() - startNanos < MAX_SILENCE.toNanos()
                 && !Thread.currentThread().isInterrupted());
-        log.warn("Redis is down. The application keeps running and will subscribe once Redis is available. Cause: {}", cause);
+        log.warn(
+                "Redis is down. The application keeps running and will subscribe once Redis is available. Cause: {}",
+                cause);
         whenAvailable();
         return false;
     }

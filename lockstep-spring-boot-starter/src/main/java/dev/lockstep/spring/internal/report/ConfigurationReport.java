@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -116,7 +115,8 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
                                     beans.getBean(LockstepProperties.class),
                                     client));
         }
-        if (RedissonConfiguration.isRequested(context.getEnvironment()) && !beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
+        if (RedissonConfiguration.isRequested(context.getEnvironment())
+                && !beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
             ignored.put(
                     RedissonConfiguration.PROPERTY,
                     "It applies only if the application's single connection factory is declared as a"

@@ -7,8 +7,6 @@ import dev.lockstep.spring.internal.config.ClientProperties;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.ClientOptions;
-import io.lettuce.core.RedisURI;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -87,7 +85,9 @@ public final class IgnoredSettings {
                 && !lockstepProperties.durability().isEnabled()) {
             ignored.put("lockstep.durability.timeout", "It applies only if lockstep.durability.replicas is set");
         }
-        if (Binder.get(environment).bind("lockstep.hold-when-isolated", Boolean.class).orElse(false)
+        if (Binder.get(environment)
+                        .bind("lockstep.hold-when-isolated", Boolean.class)
+                        .orElse(false)
                 && factories.stream()
                         .noneMatch(factory -> factory.internals().deployment().mode() == Deployment.Mode.SENTINEL)) {
             ignored.put("lockstep.hold-when-isolated", "It applies only to Sentinel");

@@ -5,13 +5,16 @@ import dev.lockstep.spring.internal.connection.CallbackThreads;
 import dev.lockstep.spring.internal.connection.ExceptionTranslation;
 import dev.lockstep.spring.internal.connection.InterfaceProxy;
 import dev.lockstep.spring.internal.connection.ReactiveCrossSlotFallback;
+import dev.lockstep.spring.internal.connection.StreamCallbacks;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
+import io.lettuce.core.XReadArgs.StreamOffset;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.reactive.RedisReactiveCommands;
 import io.lettuce.core.cluster.SlotHash;
 import java.lang.reflect.Method;
 import java.nio.ByteBuffer;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +36,7 @@ public record ReactiveCalls(
         Function<@Nullable RequestSession, StatefulRedisConnection<ByteBuffer, ByteBuffer>> connections,
         ReactiveCrossSlotFallback crossSlotFallback,
         CallbackThreads callbackThreads,
+        StreamCallbacks streamCallbacks,
         Supplier<Topology> topology,
         boolean blocking) {
     /* Spring Data's reactive connection cannot be subclassed, so this proxies the Lettuce connection below it. */
@@ -66,10 +70,11 @@ public record ReactiveCalls(
         RequestSession request = contextSession != null ? contextSession : RequestSession.current();
         Publisher<?> reply;
         try {
-            reply = CallbackThreads.publishOn(
-                    (Publisher<?>)
-                            InterfaceProxy.invokeOn(connections.apply(request).reactive(), method, arguments),
-                    callbackThread(arguments));
+            var command = (Publisher<?>)
+                    InterfaceProxy.invokeOn(connections.apply(request).reactive(), method, arguments);
+            reply = StreamCallbacks.handles(method.getName())
+                    ? streamCallbacks.publishOn(command, Objects.hashCode(firstKey(arguments)))
+                    : CallbackThreads.publishOn(command, callbackThread(arguments));
         } catch (RuntimeException | Error e) {
             throw e;
         } catch (Throwable e) {
@@ -99,7 +104,8 @@ public record ReactiveCalls(
             if (arguments[i] instanceof ByteBuffer key) {
                 return key;
             }
-            if (arguments[i] instanceof Object[] keys && keys.length > 0 && keys[0] instanceof ByteBuffer key) {
+            Object first = arguments[i] instanceof Object[] keys && keys.length > 0 ? keys[0] : null;
+            if ((first instanceof StreamOffset<?> stream ? stream.getName() : first) instanceof ByteBuffer key) {
                 return key;
             }
         }

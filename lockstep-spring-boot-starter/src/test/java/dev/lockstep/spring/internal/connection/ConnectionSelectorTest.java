@@ -3,7 +3,6 @@ package dev.lockstep.spring.internal.connection;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.spring.internal.connection.ConnectionSelector.PipelineState;
-import dev.lockstep.spring.internal.connection.ConnectionSelector.TransactionState;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -12,35 +11,20 @@ class ConnectionSelectorTest {
     @ParameterizedTest
     @CsvSource(textBlock = """
             # transaction, pipeline, after SELECT, exclusive connection is open, uses it
-            NONE,     NONE,      false, true,  false
-            NONE,     IDLE,      false, true,  false
-            NONE,     IN_FLIGHT, false, true,  false
-            NONE,     PINNED,    false, true,  true
-            NONE,     PINNED,    false, false, false
-            NONE,     NONE,      true,  true,  true
-            NONE,     IDLE,      true,  false, true
-            ACTIVE,   IN_FLIGHT, false, true,  true
-            ACTIVE,   PINNED,    false, false, true
-            WATCHING, NONE,      false, false, true
+            false, NONE,      false, true,  false
+            false, IDLE,      false, true,  false
+            false, IN_FLIGHT, false, true,  false
+            false, PINNED,    false, true,  true
+            false, PINNED,    false, false, false
+            false, NONE,      true,  true,  true
+            false, IDLE,      true,  false, true
+            true,  IN_FLIGHT, false, true,  true
+            true,  PINNED,    false, false, true
+            true,  NONE,      false, false, true
             """)
-    void usesExclusive(
-            TransactionState transaction, PipelineState pipeline, boolean selected, boolean open, boolean expected) {
+    void usesExclusive(boolean transaction, PipelineState pipeline, boolean selected, boolean open, boolean expected) {
         assertThat(ConnectionSelector.usesExclusive(transaction, pipeline, selected, open))
                 .isEqualTo(expected);
-    }
-
-    @ParameterizedTest
-    @CsvSource(textBlock = """
-            # transaction, pipeline, dedicated, blocking timeout
-            WATCHING, NONE, true,  true
-            WATCHING, NONE, false, false
-            WATCHING, IDLE, true,  false
-            ACTIVE,   NONE, true,  false
-            NONE,     NONE, true,  false
-            """)
-    void needsBlockingTimeout(
-            TransactionState transaction, PipelineState pipeline, boolean dedicated, boolean expected) {
-        assertThat(transaction.needsBlockingTimeout(pipeline, dedicated)).isEqualTo(expected);
     }
 
     @ParameterizedTest

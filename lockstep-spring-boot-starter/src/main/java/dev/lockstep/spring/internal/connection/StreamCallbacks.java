@@ -1,0 +1,88 @@
+package dev.lockstep.spring.internal.connection;
+
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.reactivestreams.Publisher;
+import reactor.core.publisher.Flux;
+import reactor.core.publisher.Mono;
+import reactor.core.scheduler.Scheduler;
+import reactor.core.scheduler.Schedulers;
+
+/**
+ * Delivers the entries of a stream and the replies to their acknowledgements on one thread, each reply in one piece. Spring's
+ * {@code StreamReceiver} reorders entries if a subscriber requests more in the middle of a reply, which an acknowledgement usually causes.
+ */
+public final class StreamCallbacks {
+
+    private static final long CHECK_MILLIS = 1;
+
+    private final CallbackThreads threads = new CallbackThreads();
+    private final List<Lane> lanes = IntStream.range(0, CallbackThreads.COUNT)
+            .mapToObj(index -> new Lane(threads.get(index)))
+            .toList();
+
+    /** Whether this method of Lettuce's API reads or acknowledges entries. */
+    public static boolean handles(String method) {
+        return method.startsWith("xread") || method.startsWith("xack") || method.startsWith("xdel");
+    }
+
+    /** Returns a {@code Mono} for a {@code Mono}, and else a {@code Flux}. */
+    public <T> Publisher<T> publishOn(Publisher<T> reply, int streamHash) {
+        Scheduler lane = Schedulers.fromExecutor(lanes.get(Math.floorMod(streamHash, lanes.size()))::execute);
+        return reply instanceof Mono<T> mono
+                ? mono.publishOn(lane)
+                : Flux.from(reply)
+                        .collectList()
+                        .publishOn(lane)
+                        .flatMapIterable(entries -> entries)
+                        .hide();
+    }
+
+    private static final class Lane {
+
+        private final Scheduler thread;
+        private volatile @Nullable Thread busy;
+
+        Lane(Scheduler thread) {
+            this.thread = thread;
+        }
+
+        void execute(Runnable delivery) {
+            AtomicBoolean taken = new AtomicBoolean();
+            thread.schedule(() -> {
+                if (taken.compareAndSet(false, true)) {
+                    busy = Thread.currentThread();
+                    try {
+                        delivery.run();
+                    } finally {
+                        busy = null;
+                    }
+                }
+            });
+            if (!taken.get()) {
+                divertIfBlocked(delivery, taken);
+            }
+        }
+
+        /** A subscriber may block until this very reply arrives, so it then goes to another thread. */
+        private void divertIfBlocked(Runnable delivery, AtomicBoolean taken) {
+            Schedulers.parallel()
+                    .schedule(
+                            () -> {
+                                Thread current = busy;
+                                if (current == null || current.getState() == Thread.State.RUNNABLE) {
+                                    if (!taken.get()) {
+                                        divertIfBlocked(delivery, taken);
+                                    }
+                                } else if (taken.compareAndSet(false, true)) {
+                                    Schedulers.boundedElastic().schedule(delivery);
+                                }
+                            },
+                            CHECK_MILLIS,
+                            TimeUnit.MILLISECONDS);
+        }
+    }
+}
