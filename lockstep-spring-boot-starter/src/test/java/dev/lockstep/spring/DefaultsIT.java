@@ -148,8 +148,10 @@ class DefaultsIT {
     @ValueSource(strings = {"60s", "500ms"})
     void aSubscriptionAtASlowStartExistsOnceItIsConfirmed(String timeout) {
         try (LocalDeployment own = LocalRedis.standalone().start()) {
-            own.primary().command("CLIENT", "PAUSE", "6000");
-            application(own, "spring.data.redis.timeout=" + timeout).run(application -> {
+            ApplicationContextRunner runner = application(own, "spring.data.redis.timeout=" + timeout);
+            LocalServer primary = own.primary();
+            primary.command("CLIENT", "PAUSE", "6000");
+            runner.run(application -> {
                 var container = new RedisMessageListenerContainer();
                 container.setConnectionFactory(application.getBean(RedisConnectionFactory.class));
                 container.addMessageListener((message, pattern) -> {}, new ChannelTopic("news"));
@@ -157,7 +159,7 @@ class DefaultsIT {
                 try {
                     container.start();
 
-                    assertThat(own.primary().command("PUBLISH", "news", "started"))
+                    assertThat(primary.command("PUBLISH", "news", "started"))
                             .isEqualTo(1L);
                 } finally {
                     container.destroy();

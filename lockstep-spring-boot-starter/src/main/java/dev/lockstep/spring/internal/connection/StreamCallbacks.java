@@ -3,6 +3,7 @@ package dev.lockstep.spring.internal.connection;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
@@ -17,11 +18,12 @@ import reactor.core.scheduler.Schedulers;
  */
 public final class StreamCallbacks {
 
-    private static final long CHECK_MILLIS = 1;
+    private static final long CHECK_INTERVAL_NANOS = TimeUnit.MICROSECONDS.toNanos(200);
 
     private final CallbackThreads threads = new CallbackThreads();
+    private final CallbackThreads watchdogs = new CallbackThreads();
     private final List<Lane> lanes = IntStream.range(0, CallbackThreads.COUNT)
-            .mapToObj(index -> new Lane(threads.get(index)))
+            .mapToObj(index -> new Lane(threads.get(index), watchdogs.get(index)))
             .toList();
 
     /** Whether this method of Lettuce's API reads or acknowledges entries. */
@@ -44,9 +46,11 @@ public final class StreamCallbacks {
     private static final class Lane {
 
         private final Scheduler thread;
+        private final Scheduler watchdog;
         private volatile @Nullable Thread busy;
 
-        Lane(Scheduler thread) {
+        Lane(Scheduler thread, Scheduler watchdog) {
+            this.watchdog = watchdog;
             this.thread = thread;
         }
 
@@ -62,27 +66,21 @@ public final class StreamCallbacks {
                     }
                 }
             });
-            if (!taken.get()) {
-                divertIfBlocked(delivery, taken);
+            if (busy != null && !taken.get()) {
+                watchdog.schedule(() -> divertIfBlocked(delivery, taken));
             }
         }
 
         /** A subscriber may block until this very reply arrives, so it then goes to another thread. */
         private void divertIfBlocked(Runnable delivery, AtomicBoolean taken) {
-            Schedulers.parallel()
-                    .schedule(
-                            () -> {
-                                Thread current = busy;
-                                if (current == null || current.getState() == Thread.State.RUNNABLE) {
-                                    if (!taken.get()) {
-                                        divertIfBlocked(delivery, taken);
-                                    }
-                                } else if (taken.compareAndSet(false, true)) {
-                                    Schedulers.boundedElastic().schedule(delivery);
-                                }
-                            },
-                            CHECK_MILLIS,
-                            TimeUnit.MILLISECONDS);
+            while (!taken.get()) {
+                Thread current = busy;
+                if (current != null && current.getState() != Thread.State.RUNNABLE && taken.compareAndSet(false, true)) {
+                    Schedulers.boundedElastic().schedule(delivery);
+                    return;
+                }
+                LockSupport.parkNanos(CHECK_INTERVAL_NANOS);
+            }
         }
     }
 }
