@@ -203,6 +203,8 @@ class SessionReadsIT {
             await(forged).atMost(Duration.ofSeconds(20)).until(() -> primaryReads(session, 1) == 0);
             assertThat(primaryReads(session, 20)).as(forged).isZero();
         }
+        assertThat(rollbacks).isEmpty();
+        assertThat(cache.stats().rollbacks()).isZero();
     }
 
     /** How many of some reads the primary answers. */

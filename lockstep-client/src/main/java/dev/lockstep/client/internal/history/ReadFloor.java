@@ -68,6 +68,9 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
     private final AtomicReference<Cell> unusedBucketsCell = new AtomicReference<>(EMPTY_CELL);
 
     private final AtomicReference<@Nullable TokenCheck> tokenCheck = new AtomicReference<>();
+    /** The position of the last imported token whose history was unknown. */
+    private volatile @Nullable Position unknownTokenPosition;
+
     private volatile boolean rolledBack;
     /** When the session imported a token that may know of a newer slot assignment; null if it never did. */
     private volatile @Nullable Long slotMismatchAtNanos;
@@ -152,6 +155,14 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
             }
             old = rebase(bucket);
         }
+    }
+
+    /** Raises the floor of all keys to a token's position. */
+    public void raiseToToken(Position position) {
+        if (!shard.knowsHistoryOf(position)) {
+            unknownTokenPosition = position;
+        }
+        raise(KeyBuckets.ALL, position);
     }
 
     /** Records that an imported token's position, or its lack of one, must be validated by {@link #checkToken}. */
@@ -381,8 +392,13 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         Position floor = replicaLost ? lineage.start() : shard.max(cell.replicaPosition(), lineage.start());
         Cell rebased = new Cell(primaryLost ? null : mark, floor);
         if (lineage.equals(shard.lineage()) && cells.compareAndSet(bucket, cell, rebased)) {
-            notifyRollback(
-                    primaryLost && mark != null ? mark.position() : cell.replicaPosition(), lineage.replicationId());
+            Position seen = primaryLost && mark != null ? mark.position() : cell.replicaPosition();
+            if (!primaryLost && seen != null && seen.equals(unknownTokenPosition) && !shard.knowsHistoryOf(seen)) {
+                // Forged, or from a primary that this client has not seen yet. That shows no loss, but rules none out.
+                flagRollback();
+            } else {
+                notifyRollback(seen, lineage.replicationId());
+            }
         }
         return rebase(bucket);
     }

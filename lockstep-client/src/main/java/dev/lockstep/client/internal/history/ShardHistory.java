@@ -9,6 +9,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.WeakHashMap;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -38,6 +39,9 @@ public final class ShardHistory {
 
     private final Set<ReadFloor> sessionFloors =
             Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+    /** The replication IDs of earlier lineages. After a restart, the graph does not lead to them. */
+    private final Set<String> formerReplicationIds = ConcurrentHashMap.newKeySet();
+
     private volatile @Nullable Lineage lineage;
     /** A replica's lineage, used for reads if the client starts while the shard has no primary. */
     private volatile @Nullable Lineage provisionalLineage;
@@ -163,6 +167,12 @@ public final class ShardHistory {
         return ofReplica != null && ofReplica.contains(seen) ? HistoryGraph.Fate.SURVIVED : HistoryGraph.Fate.UNKNOWN;
     }
 
+    /** Whether the position's replication ID is, or once was, in this shard's lineage. A token with any other may be forged. */
+    public boolean knowsHistoryOf(Position position) {
+        return fate(position) != HistoryGraph.Fate.UNKNOWN
+                || formerReplicationIds.stream().anyMatch(id -> graph.fate(position, id) != HistoryGraph.Fate.UNKNOWN);
+    }
+
     public void setTopologyPrimary(@Nullable Node primary) {
         topologyPrimary = primary == null ? null : primary.address();
         Position position = primary == null ? null : primary.position();
@@ -189,6 +199,9 @@ public final class ShardHistory {
             // data.
             graph.learnRenaming(previous, info);
             graph.learn(info);
+            if (before != null) {
+                formerReplicationIds.add(before.replicationId());
+            }
             samples.clear();
             next = new Lineage(info.position(), graph);
             detectingLosses = true;

@@ -220,8 +220,8 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         Lineage verified = shard.history.lineage();
         // The position may come from a primary that this client does not know yet.
         boolean isUnknown = verified != null && verified.fate(position) == Fate.UNKNOWN;
-        floor.raise(KeyBuckets.ALL, position);
-        // rebase() reports a rollback if the current primary lacks the position.
+        floor.raiseToToken(position);
+        // rebase() reports a rollback if the current primary lacks the position, and its history is known.
         floor.rebase();
         if (isUnknown && shard.primary.openAddress() != null) {
             shard.history.unknownHistories.add(position, core.nowNanos());
@@ -241,7 +241,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
 
     /**
      * Raises the floor of the shard that contains a position with an unmatched label, since a later failover there may still lose it.
-     * Reports a rollback if no shard contains it.
+     * Reports a rollback if no shard contains it, unless its history is unknown: anyone can forge such a token.
      */
     private void importUnmatched(Position position, List<ShardRoute> shards) {
         ShardRoute rollbackShard = null;
@@ -255,8 +255,10 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         }
         if (rollbackShard != null) {
             floors.forShard(rollbackShard.history).reportRollback();
-        } else {
+        } else if (shards.stream().anyMatch(shard -> shard.history.knowsHistoryOf(position))) {
             floors.forShard(shards.get(0).history).reportRollbackOfUnknownShard();
+        } else {
+            floors.flagUnknownShardRollback();
         }
     }
 }
