@@ -6,6 +6,7 @@ import dev.lockstep.client.Session;
 import dev.lockstep.client.View;
 import dev.lockstep.spring.internal.KeyCommandListener;
 import dev.lockstep.spring.internal.WriterProbe;
+import dev.lockstep.spring.internal.connection.CacheWrite;
 import dev.lockstep.spring.internal.connection.CallbackThreads;
 import dev.lockstep.spring.internal.connection.ConnectionSelector;
 import dev.lockstep.spring.internal.connection.ExceptionTranslation;
@@ -31,6 +32,7 @@ import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -91,6 +93,7 @@ public class LockstepConnectionFactory extends FactorySettings {
             new AtomicReference<>(CompletableFuture.completedFuture(null));
 
     private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> sharedReactiveConnection;
+    private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> invalidatingReactiveConnection;
     private volatile @Nullable KeyCommandListener keyCommandListener;
 
     /**
@@ -272,7 +275,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         if (connection == null) {
             throw new IllegalStateException("LockstepConnectionFactory has not been started; call start() first");
         }
-        return connection;
+        return CacheWrite.route(connection, Objects.requireNonNull(invalidatingReactiveConnection));
     }
 
     /**
@@ -401,6 +404,8 @@ public class LockstepConnectionFactory extends FactorySettings {
                 RedisCodec<ByteBuffer, ByteBuffer> buffers = (RedisCodec<ByteBuffer, ByteBuffer>) codec;
                 blockingConnection =
                         newReactiveConnection(request -> connections(request).blocking(buffers), true);
+                invalidatingReactiveConnection = newReactiveConnection(
+                        request -> connections(request).invalidating().shared(buffers), false);
                 sharedReactiveConnection =
                         newReactiveConnection(request -> connections(request).shared(buffers), false);
             }

@@ -22,7 +22,7 @@ import org.springframework.util.unit.DataSize;
  * @param staleness Maximum staleness: reads from any server see every acknowledged write older than this. An alternative to lockstep.view.
  * @param onRollback Action when a failover rolls back data that a session has seen: report it, or fail the next read once.
  * @param lostWrites Action when acknowledged writes are lost in a failover: report them, delete their keys
- *     (invalidate), or do nothing.
+ *     (invalidate), or do nothing. Caches always delete the entries whose changes are lost.
  * @param durability How many replicas must confirm a write before its call returns.
  * @param held Calls that wait for a primary.
  * @param session Session consistency across processes.

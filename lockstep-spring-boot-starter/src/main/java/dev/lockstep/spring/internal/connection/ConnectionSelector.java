@@ -338,9 +338,7 @@ public final class ConnectionSelector {
         }
         switch (method.getName()) {
             case "async" -> {
-                return target != null
-                        ? target.async()
-                        : withRetries(nonExclusiveConnection(mayBlock).async(), mayBlock);
+                return target != null ? target.async() : withRetries(nonExclusiveCommands(mayBlock), mayBlock);
             }
             case "sync" -> {
                 return target != null
@@ -383,6 +381,12 @@ public final class ConnectionSelector {
             blockingConnection = connections.openBlockingConnection();
         }
         return blockingConnection;
+    }
+
+    private RedisAsyncCommands<byte[], byte[]> nonExclusiveCommands(boolean mayBlock) {
+        RedisAsyncCommands<byte[], byte[]> commands =
+                nonExclusiveConnection(mayBlock).async();
+        return mayBlock || pipelineConnection != null ? commands : CacheWrite.route(commands, connections);
     }
 
     private Object withRetries(RedisAsyncCommands<byte[], byte[]> commands, boolean mayBlock) {

@@ -1,6 +1,7 @@
 package dev.lockstep.spring.internal.connection;
 
 import dev.lockstep.client.Exclusive;
+import dev.lockstep.client.RepairPolicy;
 import dev.lockstep.client.View;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.RedisCodec;
@@ -21,6 +22,8 @@ public final class ViewConnections {
     private final Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> blockingByCodec = new ConcurrentHashMap<>();
 
     private final Map<Duration, ViewConnections> byTimeout = new ConcurrentHashMap<>();
+
+    private volatile @Nullable ViewConnections invalidating;
 
     /** @param blockingTimeout the timeout of blocking commands such as BLPOP, unless the view's is longer */
     public ViewConnections(View<String, String> view, Duration blockingTimeout) {
@@ -48,6 +51,16 @@ public final class ViewConnections {
         return existing != null
                 ? existing
                 : byTimeout.computeIfAbsent(timeout, any -> new ViewConnections(view.within(any), any));
+    }
+
+    /** The same connections, for writes whose keys are deleted if a failover loses them. */
+    public ViewConnections invalidating() {
+        ViewConnections existing = invalidating;
+        if (existing == null) {
+            existing = new ViewConnections(view.repairing(RepairPolicy.INVALIDATE), view.timeout());
+            invalidating = existing;
+        }
+        return existing;
     }
 
     /** The shared connection for non-blocking commands. */

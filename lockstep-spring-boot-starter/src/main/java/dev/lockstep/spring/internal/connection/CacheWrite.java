@@ -1,0 +1,132 @@
+package dev.lockstep.spring.internal.connection;
+
+import dev.lockstep.client.RepairPolicy;
+import io.lettuce.core.RedisFuture;
+import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.api.async.RedisAsyncCommands;
+import io.lettuce.core.api.reactive.RedisReactiveCommands;
+import io.lettuce.core.codec.ByteArrayCodec;
+import io.lettuce.core.output.IntegerOutput;
+import io.lettuce.core.protocol.AsyncCommand;
+import io.lettuce.core.protocol.Command;
+import io.lettuce.core.protocol.CommandType;
+import java.lang.reflect.Method;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.function.Function;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A put, eviction or clear that a cache runs on this thread. Its deletions, and its commands on the entry's key, use
+ * {@link RepairPolicy#INVALIDATE}, since a failover that loses them would bring back an old value. Other commands keep the factory's
+ * policy: a custom cache writer may also keep a counter or an index, which must not be deleted.
+ */
+public final class CacheWrite {
+
+    /** Decides which keys a blocking connection deletes. */
+    public interface DeletionFilter {
+
+        /** Calls {@code send}, which does not block, with the keys to delete, and returns its result. */
+        <T> T delete(byte[][] keys, Function<byte[][], T> send);
+    }
+
+    private static final ThreadLocal<@Nullable CacheWrite> CURRENT = new ThreadLocal<>();
+
+    private final byte @Nullable [] entryKey;
+    private final @Nullable DeletionFilter filter;
+
+    private CacheWrite(byte @Nullable [] entryKey, @Nullable DeletionFilter filter) {
+        this.entryKey = entryKey;
+        this.filter = filter;
+    }
+
+    /** @param entryKey the Redis key of the entry; null if it is not known */
+    public static CacheWrite of(byte @Nullable [] entryKey) {
+        return new CacheWrite(entryKey, null);
+    }
+
+    public static CacheWrite deletion(@Nullable DeletionFilter filter) {
+        return new CacheWrite(null, filter);
+    }
+
+    public <T extends @Nullable Object> T call(Supplier<T> write) {
+        CacheWrite outer = CURRENT.get();
+        CURRENT.set(this);
+        try {
+            return write.get();
+        } finally {
+            CURRENT.set(outer);
+        }
+    }
+
+    public void run(Runnable write) {
+        call(() -> {
+            write.run();
+            return true;
+        });
+    }
+
+    /** The shared commands for this thread's next blocking call. */
+    @SuppressWarnings("unchecked")
+    static RedisAsyncCommands<byte[], byte[]> route(
+            RedisAsyncCommands<byte[], byte[]> ordinary, ViewConnections connections) {
+        CacheWrite write = CURRENT.get();
+        if (write == null) {
+            return ordinary;
+        }
+        return InterfaceProxy.of(RedisAsyncCommands.class, (method, arguments) -> {
+            if (!write.invalidates(method, arguments)) {
+                return InterfaceProxy.invokeOn(ordinary, method, arguments);
+            }
+            RedisAsyncCommands<byte[], byte[]> invalidating =
+                    connections.invalidating().shared(ByteArrayCodec.INSTANCE).async();
+            if (write.filter != null && arguments != null && arguments[0] instanceof byte[][] keys) {
+                return write.filter.delete(keys, remaining -> delete(invalidating, method, remaining));
+            }
+            return InterfaceProxy.invokeOn(invalidating, method, arguments);
+        });
+    }
+
+    private static RedisFuture<Long> delete(RedisAsyncCommands<byte[], byte[]> commands, Method method, byte[][] keys) {
+        if (keys.length > 0) {
+            return method.getName().equals("del") ? commands.del(keys) : commands.unlink(keys);
+        }
+        var none = new AsyncCommand<>(new Command<>(CommandType.DEL, new IntegerOutput<>(ByteArrayCodec.INSTANCE)));
+        none.complete(0L);
+        return none;
+    }
+
+    /** The reactive connection for this thread. It belongs to the write even if other threads send its commands. */
+    @SuppressWarnings("unchecked")
+    public static StatefulRedisConnection<ByteBuffer, ByteBuffer> route(
+            StatefulRedisConnection<ByteBuffer, ByteBuffer> ordinary,
+            StatefulRedisConnection<ByteBuffer, ByteBuffer> invalidating) {
+        CacheWrite write = CURRENT.get();
+        if (write == null) {
+            return ordinary;
+        }
+        Object commands = InterfaceProxy.of(
+                RedisReactiveCommands.class,
+                (method, arguments) -> InterfaceProxy.invokeOn(
+                        (write.invalidates(method, arguments) ? invalidating : ordinary).reactive(),
+                        method,
+                        arguments));
+        return InterfaceProxy.of(
+                StatefulRedisConnection.class,
+                (method, arguments) -> method.getName().equals("reactive")
+                        ? commands
+                        : InterfaceProxy.invokeOn(ordinary, method, arguments));
+    }
+
+    private boolean invalidates(Method method, @Nullable Object @Nullable [] arguments) {
+        if (method.getName().equals("del") || method.getName().equals("unlink")) {
+            return true;
+        }
+        Object key = arguments == null ? null : arguments[0];
+        return entryKey != null
+                && (key instanceof byte[] bytes
+                        ? Arrays.equals(bytes, entryKey)
+                        : ByteBuffer.wrap(entryKey).equals(key));
+    }
+}
