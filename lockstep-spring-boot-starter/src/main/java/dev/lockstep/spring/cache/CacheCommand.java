@@ -29,6 +29,13 @@ interface CacheCommand<T> {
         };
     }
 
+    static CacheCommand<Void> running(Runnable call) {
+        return blocking(() -> {
+            call.run();
+            return null;
+        });
+    }
+
     static <T> CacheCommand<T> async(Supplier<CompletableFuture<@Nullable T>> call) {
         return timeout ->
                 timeout == null ? call.get() : call.get().copy().orTimeout(timeout.toMillis(), TimeUnit.MILLISECONDS);

@@ -8,12 +8,9 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.cache.support.AbstractCacheManager;
 import org.springframework.data.redis.cache.BatchStrategies;
 import org.springframework.data.redis.cache.RedisCache;
-import org.springframework.data.redis.cache.RedisCacheConfiguration;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.util.ClassUtils;
 
@@ -23,8 +20,6 @@ import org.springframework.util.ClassUtils;
  * outages and may have an in-process near cache ({@code lockstep.near-cache.*}).
  */
 final class CacheExtender {
-
-    private static final Logger log = LoggerFactory.getLogger(CacheExtender.class);
 
     final String managerName;
     /** Calls the manager's non-public methods. */
@@ -61,22 +56,18 @@ final class CacheExtender {
         hasComputedNames = ClassUtils.getMethod(accessor.manager().getClass(), "getCache", String.class)
                         .getDeclaringClass()
                 != AbstractCacheManager.class;
-        if (!accessor.defaults().usePrefix()
-                || !accessor.configurations().values().stream().allMatch(RedisCacheConfiguration::usePrefix)) {
-            log.warn(
-                    "The cache manager {} has caches without a key prefix. Clearing such a cache (for example with"
-                            + " allEntries = true) deletes all keys in the Redis database, including sessions. Remove"
-                            + " spring.cache.redis.use-key-prefix=false or the call to disableKeyPrefix()",
-                    managerName);
-        }
+    }
+
+    boolean coversAll() {
+        return isAutoConfigured
+                || needsSynchronousWrites
+                || features.properties.caching().allManagers();
     }
 
     /** Whether the cache of this name should be extended. */
     boolean covers(String name) {
         // The second argument of match() says whether to ignore a suffix such as #30m.
-        return isAutoConfigured
-                || needsSynchronousWrites
-                || features.properties.caching().allManagers()
+        return coversAll()
                 || features.databaseNames.match(name, /* ignoreOptions= */ true) != null
                 || features.nearNames.match(name, /* ignoreOptions= */ true) != null;
     }

@@ -59,6 +59,9 @@ final class CacheFeatures implements AutoCloseable {
     private final Map<LockstepConnectionFactory, FactoryState> stateByFactory = new ConcurrentHashMap<>();
     private final Map<NearKey, NearValues> nearCaches = new ConcurrentHashMap<>();
     private final Map<String, String> limitations = new ConcurrentSkipListMap<>();
+    /** For each reason why caches that no property names were not extended, the first such cache. */
+    private final Map<String, String> unextendedByReason = new ConcurrentSkipListMap<>();
+
     private final Map<String, String> caveats = new ConcurrentHashMap<>();
 
     CacheFeatures(
@@ -105,7 +108,14 @@ final class CacheFeatures implements AutoCloseable {
                                 UUID.randomUUID(),
                                 System::nanoTime))));
         return new LockstepCache.Context(
-                factory, parts.writer(), parts.statistics(), parts.clearStrategy(), state.outages(), state.loads());
+                factory,
+                parts.writer(),
+                parts.statistics(),
+                parts.clearStrategy(),
+                state.outages(),
+                state.loads(),
+                new EntryWrites(factory),
+                new CacheNames(properties.caching().clearWholeDatabase()));
     }
 
     private View<?, ?> withReadTimeout(View<?, ?> view) {
@@ -143,7 +153,11 @@ final class CacheFeatures implements AutoCloseable {
 
     /** Records that a cache does not get what a property asks for. Warns once for each property. */
     void addLimitation(String property, String cache, String reason) {
-        if (!limitations.containsKey(property)
+        if (property.equals(ALL_MANAGERS)) { // a default, which the user need not know
+            if (unextendedByReason.putIfAbsent(reason, cache) == null) {
+                log.warn("The cache '{}' fails during a Redis outage, because {}", cache, reason);
+            }
+        } else if (!limitations.containsKey(property)
                 && limitations.putIfAbsent(property, "for the cache '" + cache + "', " + reason) == null) {
             log.warn("{} has no effect on the cache '{}': {}", property, cache, reason);
         }
@@ -159,6 +173,12 @@ final class CacheFeatures implements AutoCloseable {
     @Nullable
     String caveat(String property) {
         return caveats.get(property);
+    }
+
+    /** Says which caches fail during an outage, and why. */
+    Stream<String> unextendedCaches() {
+        return unextendedByReason.entrySet().stream()
+                .map(entry -> "the cache '" + entry.getValue() + "' fails then, because " + entry.getKey());
     }
 
     /** For each property that has no effect on some cache, the reason. */

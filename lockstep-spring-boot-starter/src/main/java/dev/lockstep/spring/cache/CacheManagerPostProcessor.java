@@ -19,6 +19,8 @@ import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
@@ -34,6 +36,7 @@ import org.springframework.cache.interceptor.CacheOperation;
 import org.springframework.cache.interceptor.CacheResolver;
 import org.springframework.cache.interceptor.SimpleCacheResolver;
 import org.springframework.data.redis.cache.RedisCacheManager;
+import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
@@ -58,6 +61,9 @@ final class CacheManagerPostProcessor
     private final AtomicReference<@Nullable CacheFeatures> features = new AtomicReference<>();
     private final Map<RedisCacheManager, CacheExtender> extenders =
             Collections.synchronizedMap(new IdentityHashMap<>());
+
+    private final Set<RedisCacheManager> unextendable =
+            Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
     /** Why managers were not extended, by their names. */
     private final Map<String, String> extensionFailures = new ConcurrentSkipListMap<>();
@@ -136,39 +142,58 @@ final class CacheManagerPostProcessor
         }
         List<RedisCacheManager> managers = managersWithin(bean);
         for (int i = 0; i < managers.size(); i++) {
-            if (!needsExtension(managers.get(i))) {
-                continue;
+            RedisCacheManager manager = managers.get(i);
+            if (!extenders.containsKey(manager) && !unextendable.contains(manager) && needsExtension(manager)) {
+                extend(manager, i == 0 ? name : name + "[" + i + "]");
             }
-            String managerName = i == 0 ? name : name + "[" + i + "]";
-            try {
-                extenders.computeIfAbsent(managers.get(i), manager -> {
-                    CacheExtender extender =
-                            new CacheExtender(managerName, new CacheManagerAccessor(manager), false, features());
-                    ExtendingCacheMap.install(extender.accessor, extender);
-                    return extender;
-                });
-            } catch (IllegalStateException e) {
-                addExtensionFailure(managerName, e);
-            }
+        }
+    }
+
+    private void extend(RedisCacheManager manager, String name) {
+        try {
+            CacheExtender extender = new CacheExtender(name, new CacheManagerAccessor(manager), false, features());
+            // A scoped or prototype bean has many instances, of which only the last is kept here.
+            extenders.values().removeIf(other -> !other.isAutoConfigured && other.managerName.equals(name));
+            extenders.computeIfAbsent(manager, any -> {
+                ExtendingCacheMap.install(extender.accessor, extender);
+                return extender;
+            });
+        } catch (RuntimeException e) {
+            unextendable.add(manager);
+            addExtensionFailure(name, e);
         }
     }
 
     private boolean needsExtension(RedisCacheManager manager) {
         try {
-            return features().appliesToCustomManagers()
-                    || WriterParts.replicaReadsOvertakeWrites(new CacheManagerAccessor(manager).writer());
+            RedisCacheWriter writer = new CacheManagerAccessor(manager).writer();
+            return features().appliesToCustomManagers() || WriterParts.replicaReadsOvertakeWrites(writer);
         } catch (RuntimeException e) {
             log.debug("The cache manager {} does not expose its cache writer; it may be a mock", manager, e);
             return false;
         }
     }
 
-    private String addExtensionFailure(String manager, IllegalStateException cause) {
+    /** Extends the manager of a {@code CachingConfigurer}, which need not be a bean. */
+    void extendConfigurersManager() {
+        CacheResolver resolver = configuredResolver();
+        if (resolver != null) {
+            extendWithin(resolver, UNNAMED_MANAGER);
+        }
+    }
+
+    private @Nullable CacheResolver configuredResolver() {
+        CacheAspectSupport aspect =
+                beans.getBeanProvider(CacheAspectSupport.class).getIfUnique();
+        return aspect == null ? null : aspect.getCacheResolver();
+    }
+
+    private String addExtensionFailure(String manager, RuntimeException cause) {
         return extensionFailures.computeIfAbsent(
                 manager,
                 any -> "Lockstep's cache features are disabled for the cache manager "
                         + (manager.startsWith(UNNAMED_MANAGER) ? manager : "'" + manager + "'") + ", because "
-                        + cause.getMessage());
+                        + (cause instanceof IllegalStateException ? cause.getMessage() : "of " + cause));
     }
 
     /** Finds the Redis cache managers in a bean, by following its fields that hold managers or resolvers. */
@@ -196,9 +221,7 @@ final class CacheManagerPostProcessor
 
     /** The CacheManager or CacheResolver for annotations that specify neither; null if there is none. */
     private @Nullable Object defaultManager() {
-        CacheAspectSupport aspect =
-                beans.getBeanProvider(CacheAspectSupport.class).getIfUnique();
-        CacheResolver resolver = aspect == null ? null : aspect.getCacheResolver();
+        CacheResolver resolver = configuredResolver();
         if (resolver == null) {
             return beans.getBeanProvider(CacheManager.class).getIfUnique();
         }
@@ -230,9 +253,9 @@ final class CacheManagerPostProcessor
         return all;
     }
 
-    /** Does not create lazy managers. */
-    boolean anyNeedsSynchronousWrites() {
-        return List.copyOf(extenders.values()).stream().anyMatch(extender -> extender.needsSynchronousWrites);
+    /** Whether some manager's caches are extended without being named in a property. Does not create lazy managers. */
+    boolean extendsAllCachesOfAny() {
+        return List.copyOf(extenders.values()).stream().anyMatch(CacheExtender::coversAll);
     }
 
     /** Why some Redis cache managers were not extended. */
@@ -257,8 +280,10 @@ final class CacheManagerPostProcessor
         }
         if (managers.values().stream()
                 .anyMatch(manager -> !managersWithin(manager).isEmpty())) {
-            return "the application defines its own CacheManager or RedisCacheWriter. Set " + CacheFeatures.ALL_MANAGERS
-                    + "=true";
+            return features().properties.caching().allManagers()
+                    ? "the application's RedisCacheManager does not expose its RedisCacheWriter"
+                    : "the application defines its own CacheManager or RedisCacheWriter. Remove "
+                            + CacheFeatures.ALL_MANAGERS + "=false";
         }
         Map.Entry<String, CacheManager> first = managers.entrySet().iterator().next();
         Class<?> type = first.getValue().getClass();

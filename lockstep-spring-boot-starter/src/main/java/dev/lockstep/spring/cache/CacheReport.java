@@ -4,7 +4,9 @@ import dev.lockstep.spring.internal.AnnotatedNames;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.EffectiveSettings;
 import dev.lockstep.spring.internal.StartupFailures;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -28,6 +30,7 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
 
     @Override
     public void afterSingletonsInstantiated() {
+        managers.extendConfigurersManager();
         Map<String, String> ineffective = ineffectiveAtStart.obtain();
         for (String pattern : managers.features().databaseNames.patterns()) {
             String property = CacheNames.property(CacheFeatures.DATABASE_PREFIX, pattern);
@@ -56,13 +59,14 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
                                 + (isNearCacheUsed(pattern) ? "" : " (not read yet, and not used by any @Cacheable)"));
             }
         });
-        if ((properties.caching().allManagers() || managers.anyNeedsSynchronousWrites())
-                && properties.caching().onFailure() == LockstepCacheProperties.OnFailure.LOAD
-                && managers.inactiveReason() == null) {
-            caches.merge(
-                    "*",
-                    "calls the cached method directly while Redis is down",
-                    (near, outage) -> near + ", " + outage);
+        List<String> inOutage = new ArrayList<>();
+        if (managers.extendsAllCachesOfAny()) {
+            inOutage.add("calls the cached method directly while Redis is down");
+            managers.features().unextendedCaches().forEach(inOutage::add);
+        }
+        inOutage.addAll(managers.extensionFailures());
+        if (!inOutage.isEmpty() && properties.caching().onFailure() == LockstepCacheProperties.OnFailure.LOAD) {
+            caches.merge("*", String.join("; ", inOutage), (near, outage) -> near + ", " + outage);
         }
         Map<String, Set<String>> caveats = new TreeMap<>();
         addCaveats(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, caveats);

@@ -9,9 +9,9 @@ import java.util.stream.Stream;
  * captures it here.
  *
  * @param pattern the Redis pattern of all these entries, such as {@code prices::*}, with one character per byte
- * @param hasPrefix if not, clearing the scope clears the whole database
+ * @param isClearable whether the pattern is known to match no other keys
  */
-record CacheScope(LockstepCache cache, String pattern, boolean hasPrefix) {
+record CacheScope(LockstepCache cache, String pattern, boolean isClearable) {
 
     /** A Redis key with one character for each byte. */
     static String textOf(byte[] redisKey) {

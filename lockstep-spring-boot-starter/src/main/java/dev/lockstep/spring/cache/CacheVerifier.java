@@ -3,6 +3,7 @@ package dev.lockstep.spring.cache;
 import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.config.Preset;
 import dev.lockstep.spring.internal.reflect.Delegates;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -33,21 +34,17 @@ record CacheVerifier(CacheManagerPostProcessor managers, Environment environment
         Map<String, String> ineffective = new TreeMap<>();
         check(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, ineffective);
         check(CacheFeatures.NEAR_PREFIX, managers.features().nearNames, ineffective);
-        for (String setting : List.of("on-failure", "timeout", "defer-evictions")) {
+        List<String> settings =
+                new ArrayList<>(List.of("on-failure", "timeout", "defer-evictions", "clear-whole-database"));
+        if (managers.features().properties.caching().allManagers()) {
+            settings.add("all-managers");
+        }
+        for (String setting : settings) {
             String property = "lockstep.caching." + setting;
+            // Only for a property that is set, since this creates lazy managers.
             String inactiveReason = isExplicit(property) ? managers.inactiveReason() : null;
             if (inactiveReason != null) {
                 ineffective.put(property, inactiveReason);
-            }
-        }
-        if (managers.features().properties.caching().allManagers()) {
-            String inactiveReason = managers.inactiveReason();
-            // The preset also serves applications that have no Redis caches.
-            String reason = inactiveReason != null && isExplicit(CacheFeatures.ALL_MANAGERS)
-                    ? inactiveReason
-                    : String.join("; ", managers.extensionFailures());
-            if (!reason.isEmpty()) {
-                ineffective.put(CacheFeatures.ALL_MANAGERS, reason);
             }
         }
         return ineffective;

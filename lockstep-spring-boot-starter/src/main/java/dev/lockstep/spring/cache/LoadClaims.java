@@ -13,6 +13,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -33,8 +34,9 @@ final class LoadClaims {
 
     private static final byte[] HOLDER_PREFIX_BYTES = HOLDER_PREFIX.getBytes(StandardCharsets.US_ASCII);
 
-    /** Earlier releases write no prefix. */
-    private static final Pattern HOLDER_ID = Pattern.compile("(" + HOLDER_PREFIX + ")?[0-9a-f-]{36}/\\d+");
+    /** The process, a counter and the {@link CallPath}. Earlier releases write no prefix, or no path. */
+    private static final Pattern HOLDER_ID =
+            Pattern.compile("(?:" + HOLDER_PREFIX + ")?[0-9a-f-]{36}/\\d+(?:/(-?\\d+))?");
 
     private static final long CLAIM_TTL_MILLIS = 3000;
     private static final long RENEWAL_MILLIS = 1000;
@@ -71,6 +73,8 @@ final class LoadClaims {
         private final Predicate<byte[]> isValue;
         private final byte[] claimKey;
         private final byte[] holderId;
+        private final String callPath;
+        private final long createdAtNanos = nanoClock.getAsLong();
         private final CompletableFuture<Claim> settled = new CompletableFuture<>();
         private byte @Nullable [] existingValue;
         private byte @Nullable [] awaitedHolder;
@@ -79,13 +83,14 @@ final class LoadClaims {
         /** The time just before the successful SET was sent; null if Redis has not confirmed one. */
         private volatile @Nullable Long claimedAtNanos;
 
-        private Claim(byte[] key, Predicate<byte[]> isValue) {
+        private Claim(byte[] key, int callPath, Predicate<byte[]> isValue) {
             this.key = key;
+            this.callPath = Integer.toString(callPath);
             this.isValue = isValue;
             this.claimKey = Arrays.copyOf(key, key.length + SUFFIX.length);
             System.arraycopy(SUFFIX, 0, claimKey, key.length, SUFFIX.length);
-            this.holderId =
-                    (HOLDER_PREFIX + processId + "/" + claimCounter.incrementAndGet()).getBytes(StandardCharsets.UTF_8);
+            this.holderId = (HOLDER_PREFIX + processId + "/" + claimCounter.incrementAndGet() + "/" + callPath)
+                    .getBytes(StandardCharsets.UTF_8);
         }
 
         /** Null if the value is to be loaded. */
@@ -135,16 +140,19 @@ final class LoadClaims {
 
         /**
          * False for a second holder, so that failing loads do not run one by one. Also false if the lock's key is another cache entry,
-         * which could stay for any time.
+         * which could stay for any time. A holder of another call path may be waiting for this caller, who therefore waits only briefly.
          */
         private boolean shouldWaitFor(byte[] holder) {
             if (awaitedHolder == null) {
                 awaitedHolder = holder;
             }
-            return Arrays.equals(holder, awaitedHolder)
-                    && HOLDER_ID
-                            .matcher(new String(holder, StandardCharsets.ISO_8859_1))
-                            .matches();
+            Matcher id = HOLDER_ID.matcher(new String(holder, StandardCharsets.ISO_8859_1));
+            if (!Arrays.equals(holder, awaitedHolder) || !id.matches()) {
+                return false;
+            }
+            return id.group(1) == null
+                    || id.group(1).equals(callPath)
+                    || nanoClock.getAsLong() - createdAtNanos < CallPath.MAX_WAIT_FOR_OTHER.toNanos();
         }
 
         /** Completes the claim if the read finds a value that was stored after the caller's miss; else runs {@code otherwise}. */
@@ -205,8 +213,8 @@ final class LoadClaims {
      *
      * @param isValue whether bytes found at the key are a usable cache value
      */
-    CompletableFuture<Claim> claim(byte[] key, Predicate<byte[]> isValue) {
-        Claim claim = new Claim(key, isValue);
+    CompletableFuture<Claim> claim(byte[] key, int callPath, Predicate<byte[]> isValue) {
+        Claim claim = new Claim(key, callPath, isValue);
         claim.attempt(INITIAL_BACKOFF_MILLIS);
         return claim.settled;
     }

@@ -1,36 +1,31 @@
 package dev.lockstep.spring.cache;
 
-import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
 import dev.lockstep.client.Session;
 import dev.lockstep.client.Tracked;
 import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.cache.OutageState.Operation;
 import dev.lockstep.spring.cache.WriterParts.ClearStrategy;
+import dev.lockstep.spring.internal.CacheNames;
 import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.Expiries;
 import dev.lockstep.spring.internal.ValueLoaders;
 import dev.lockstep.topology.internal.Causes;
-import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.cache.support.SimpleValueWrapper;
+import org.springframework.dao.InvalidDataAccessApiUsageException;
 import org.springframework.data.redis.cache.CacheStatisticsCollector;
 import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheConfiguration;
 import org.springframework.data.redis.cache.RedisCacheWriter;
-import org.springframework.data.redis.connection.ReactiveRedisConnection;
-import org.springframework.data.redis.connection.ReactiveRedisConnectionFactory;
-import org.springframework.data.redis.connection.RedisConnection;
-import reactor.core.publisher.Mono;
 
 /**
  * A {@code RedisCache} that tolerates Redis outages, and stores the same bytes as Spring's. A read tries this JVM's unacknowledged
@@ -44,23 +39,27 @@ import reactor.core.publisher.Mono;
  */
 sealed class LockstepCache extends RedisCache implements DeferredEvictions permits CustomWriterCache {
 
-    /** A cache writer with its connection factory and statistics, and the other state that its caches share. */
+    /**
+     * A cache writer with its connection factory and statistics, and the other state that its caches share.
+     *
+     * @param databaseOwners the caches that may clear their whole Redis database
+     */
     record Context(
             LockstepConnectionFactory factory,
             RedisCacheWriter writer,
             CacheStatisticsCollector statistics,
             ClearStrategy clearStrategy,
             OutageTracker outages,
-            SharedLoads loads) {}
-
-    private static final Logger log = LoggerFactory.getLogger(LockstepCache.class);
+            SharedLoads loads,
+            EntryWrites writes,
+            CacheNames databaseOwners) {}
 
     private static final CompletableFuture<@Nullable Void> DONE = CompletableFuture.completedFuture(null);
 
-    private static final long DELETE_RETRY_WINDOW_NANOS = Duration.ofSeconds(1).toNanos();
-
     private final Context context;
     private final OutageTracker outages;
+    private final PendingClears pendingClears;
+    private final boolean ownsDatabase;
     private final @Nullable NearValues near;
     private final boolean hasDatabaseCache;
     private final RecentMisses recentMisses = new RecentMisses();
@@ -76,6 +75,8 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         super(cacheName, context.writer(), configuration);
         this.context = context;
         this.outages = context.outages();
+        this.pendingClears = outages.pendingClears();
+        this.ownsDatabase = context.databaseOwners().match(cacheName, /* ignoreOptions= */ true) != null;
         this.near = near;
         this.hasDatabaseCache = hasDatabaseCache;
     }
@@ -87,7 +88,8 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     /** The entries under the calling thread's prefix. */
     CacheScope scope() {
         String pattern = createCacheKey("*");
-        return new CacheScope(this, CacheScope.textOf(serializeCacheKey(pattern)), !pattern.equals("*"));
+        return new CacheScope(
+                this, CacheScope.textOf(serializeCacheKey(pattern)), ownsDatabase || !pattern.equals("*"));
     }
 
     private boolean isOwnFormat(byte[] stored) {
@@ -120,7 +122,9 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
             Function<@Nullable Session, CacheCommand<T>> fromRedis) {
         PendingChanges.Change change = pendingChanges.find(redisKey);
         Session session = near == null ? null : context.factory().session();
-        Tracked<NearValue> nearHit = change != null || near == null ? null : near.find(redisKey, session);
+        Tracked<NearValue> nearHit = change != null || near == null || pendingClears.coversKey(redisKey)
+                ? null
+                : near.find(redisKey, session);
         NearValue local = change != null ? change.value() : nearHit != null ? nearHit.value() : null;
         CompletableFuture<@Nullable T> result = change != null || nearHit != null
                 ? CompletableFuture.completedFuture(toResult.apply(countAndDecode(redisKey, local)))
@@ -187,7 +191,11 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
                 () -> scope,
                 this::toValueWrapper,
                 session -> CacheCommand.async(() -> readFromRedisAsync(key, redisKey, session)));
-        // After a miss the caller loads the value, which must not block an I/O thread.
+        return leaveThreadOnMiss(result);
+    }
+
+    /** After a miss the caller loads the value, which must not block an I/O thread. */
+    static CompletableFuture<ValueWrapper> leaveThreadOnMiss(CompletableFuture<@Nullable ValueWrapper> result) {
         return result.thenCompose(found -> found == null
                 ? CompletableFuture.supplyAsync(() -> null, BlockingThreads.EXECUTOR)
                 : CompletableFuture.completedFuture(found));
@@ -220,8 +228,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
             return ValueLoaders.call(key, loader); // the enclosing load stores its own value
         }
         CacheScope scope = scope();
-        SharedLoads.LoadTicket ticket =
-                SharedLoads.await(context.loads().acquire(redisKey, this::isOwnFormat, bypassesRedis(redisKey)));
+        SharedLoads.LoadTicket ticket = SharedLoads.await(acquire(redisKey, new CallPath()));
         if (ticket.sharedValue() != null) {
             return (T) decodeLoaded(ticket.sharedValue());
         }
@@ -246,16 +253,20 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
             return loader.get();
         }
         CompletableFuture<@Nullable Void> cancelled = new CompletableFuture<>();
-        CompletableFuture<T> result = retrieve(key)
-                .thenCompose(cached -> cached != null
-                        ? CompletableFuture.completedFuture((T) cached.get())
-                        : acquireTicket(key, redisKey)
-                                .thenComposeAsync(
-                                        ticket -> {
-                                            cancelled.thenRun(ticket::releaseWaiters);
-                                            return load(key, redisKey, ticket, loader);
-                                        },
-                                        BlockingThreads.EXECUTOR));
+        CompletableFuture<ValueWrapper> lookup = retrieve(key);
+        if (lookup.isDone() && !lookup.isCompletedExceptionally() && lookup.join() != null) {
+            return CompletableFuture.completedFuture((T) lookup.join().get()); // spares a near hit the call path
+        }
+        CallPath path = new CallPath();
+        CompletableFuture<T> result = lookup.thenCompose(cached -> cached != null
+                ? CompletableFuture.completedFuture((T) cached.get())
+                : acquireTicket(key, redisKey, path)
+                        .thenComposeAsync(
+                                ticket -> {
+                                    cancelled.thenRun(ticket::releaseWaiters);
+                                    return load(key, redisKey, ticket, loader);
+                                },
+                                BlockingThreads.EXECUTOR));
         // A caller that times out may retry, and must then not wait for its own load.
         var unused = result.whenComplete((value, failure) -> {
             if (result.isCancelled()) {
@@ -312,14 +323,14 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     }
 
     /** Gets the right to load, or another caller's value. A load without the caller's key prefix is neither cached nor shared. */
-    private CompletableFuture<SharedLoads.LoadTicket> acquireTicket(Object key, byte[] redisKey) {
+    private CompletableFuture<SharedLoads.LoadTicket> acquireTicket(Object key, byte[] redisKey, CallPath path) {
         return stillMapsTo(key, redisKey)
-                ? context.loads().acquire(redisKey, this::isOwnFormat, bypassesRedis(redisKey))
+                ? acquire(redisKey, path)
                 : CompletableFuture.completedFuture(context.loads().unshared(redisKey));
     }
 
-    private boolean bypassesRedis(byte[] redisKey) {
-        return outages.isUnavailable(redisKey) || pendingChanges.isBeingCleared(redisKey);
+    private CompletableFuture<SharedLoads.LoadTicket> acquire(byte[] redisKey, CallPath path) {
+        return context.loads().acquire(redisKey, path.id(), this::isOwnFormat, outages.isUnavailable(redisKey));
     }
 
     private boolean stillMapsTo(Object key, byte[] redisKey) {
@@ -359,9 +370,6 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         // The miss may have come from a replica while the primary is down.
         boolean isFill = followsMiss && blocking && context.factory().readsFromReplicas();
         CacheCommand<Void> storage = storage(redisKey, bytes, Expiries.of(this, key, value), blocking);
-        if (!followsMiss) { // a loaded value may be older than a clear
-            storage = pendingChanges.protectFromClears(redisKey, storage);
-        }
         finish(
                 redisKey,
                 bytes,
@@ -394,15 +402,14 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
 
     private CacheCommand<Void> storage(byte[] redisKey, byte[] bytes, Duration ttl, boolean blocking) {
         CacheCommand<Void> command = blocking
-                ? CacheCommand.blocking(() -> {
-                    getCacheWriter().put(getName(), redisKey, bytes, ttl);
-                    return null;
-                })
+                ? CacheCommand.running(() -> getCacheWriter().put(getName(), redisKey, bytes, ttl))
                 : CacheCommand.async(() -> getCacheWriter().store(getName(), redisKey, bytes, ttl));
+        CacheCommand<Void> put = context.writes().put(redisKey, command, removal(redisKey, blocking));
         // A write that only lacks the replicas' confirmation may count as stored.
-        return timeout -> command.send(timeout)
+        CacheCommand<Void> tolerant = timeout -> put.send(timeout)
                 .exceptionallyCompose(failure ->
                         outages.toleratesUnconfirmed(failure) ? DONE : CompletableFuture.failedFuture(failure));
+        return pendingClears.spare(redisKey, tolerant, done -> true);
     }
 
     @Override
@@ -413,10 +420,15 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         byte[] redisKey = redisKeyOf(key);
         byte[] bytes = encode(value);
         Duration ttl = Expiries.of(this, key, value);
-        byte[] existing = getCacheWriter().putIfAbsent(getName(), redisKey, bytes, ttl);
-        if (existing != null && (!isOwnFormat(existing) || pendingChanges.isBeingCleared(redisKey))) {
-            remove(redisKey);
-            existing = getCacheWriter().putIfAbsent(getName(), redisKey, bytes, ttl);
+        CacheCommand<byte[]> put = pendingClears.spare(
+                redisKey,
+                CacheCommand.blocking(() -> getCacheWriter().putIfAbsent(getName(), redisKey, bytes, ttl)),
+                Objects::isNull);
+        boolean isBeingCleared = pendingClears.coversKey(redisKey);
+        byte[] existing = CacheCommand.resultOf(put.send(null));
+        if (existing != null && (isBeingCleared || !isOwnFormat(existing))) {
+            CacheCommand.resultOf(removal(redisKey, true).send(null));
+            existing = CacheCommand.resultOf(put.send(null));
         }
         evictNear(redisKey);
         return existing == null ? null : new SimpleValueWrapper(fromStoreValue(deserializeCacheValue(existing)));
@@ -478,48 +490,11 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
 
     /** Deletes an entry in Redis. The result says whether it existed. */
     CacheCommand<Boolean> removal(byte[] redisKey, boolean blocking) {
-        return blocking
-                ? CacheCommand.blocking(() -> remove(redisKey))
-                : CacheCommand.async(() -> removeAsync(redisKey));
-    }
-
-    private boolean remove(byte[] redisKey) {
-        long startNanos = System.nanoTime();
-        try {
-            return removeOnce(redisKey);
-        } catch (RuntimeException e) {
-            if (!isRetryable(e, startNanos)) {
-                throw e;
-            }
-            return removeOnce(redisKey);
-        }
-    }
-
-    /** Whether to retry a DEL whose outcome is unknown. A retry may return a wrong count, which a cache can accept. */
-    private static boolean isRetryable(Throwable failure, long startNanos) {
-        return failure.getCause() instanceof OutcomeUnknownException
-                && System.nanoTime() - startNanos < DELETE_RETRY_WINDOW_NANOS;
-    }
-
-    boolean removeOnce(byte[] redisKey) {
-        try (RedisConnection connection = context.factory().getConnection()) {
-            Long removed = connection.keyCommands().del(redisKey);
+        CacheCommand<Boolean> deletion = context.writes().deletion(redisKey, blocking);
+        return timeout -> {
             context.statistics().incDeletes(getName());
-            return removed != null && removed > 0;
-        }
-    }
-
-    private CompletableFuture<@Nullable Boolean> removeAsync(byte[] redisKey) {
-        context.statistics().incDeletes(getName());
-        ReactiveRedisConnectionFactory factory = context.factory();
-        long startNanos = System.nanoTime();
-        Mono<Long> removal = Mono.usingWhen(
-                Mono.fromSupplier(factory::getReactiveConnection),
-                connection -> connection.keyCommands().del(ByteBuffer.wrap(redisKey)),
-                ReactiveRedisConnection::closeLater);
-        return removal.onErrorResume(failure -> isRetryable(failure, startNanos), failure -> removal)
-                .map(count -> count > 0)
-                .toFuture();
+            return deletion.send(timeout);
+        };
     }
 
     @Override
@@ -528,35 +503,29 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     }
 
     private void clear(CacheScope scope) {
+        requirePrefix(scope.patternBytes());
         supersedeAll(scope);
         if (mayBlock()) {
             removeEntries(scope);
-            return;
+        } else {
+            pendingClears.checkCapacity(scope);
+            pendingClears.add(scope);
         }
-        pendingChanges.startClear(scope);
-        CompletableFuture<?> removed = DONE.thenRunAsync(() -> removeEntries(scope), BlockingThreads.EXECUTOR)
-                .whenComplete((result, failure) -> {
-                    pendingChanges.endClear(scope);
-                    if (failure != null) {
-                        log.warn(
-                                "Cannot clear the cache '{}', so it may return stale values. Clear it again. Cause: {}",
-                                getName(),
-                                OutageTracker.reasonOf(failure));
-                    }
-                });
-        context.factory().internals().delayStopUntil(removed);
     }
 
     @Override
     public void clear(String keyPattern) {
+        requirePrefix(redisKeyOf(keyPattern));
         pendingChanges.supersedeAll();
-        super.clear(keyPattern);
+        CacheCommand<Void> clear = CacheCommand.running(() -> super.clear(keyPattern));
+        CacheCommand.resultOf(context.writes().eviction(null, clear).send(null));
         evictAllNear(scope());
     }
 
     @Override
     public boolean invalidate() {
         CacheScope scope = scope();
+        requirePrefix(scope.patternBytes());
         supersedeAll(scope);
         try {
             removeEntries(scope);
@@ -565,6 +534,16 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
             clear(scope);
         }
         return false; // it is not known whether there were entries
+    }
+
+    /** Rejects a pattern that matches all keys, unless the application has declared that they are this cache's. */
+    void requirePrefix(byte[] pattern) {
+        if (!ownsDatabase && CacheScope.textOf(pattern).chars().allMatch(c -> c == '*')) {
+            throw new InvalidDataAccessApiUsageException("Cannot clear the cache '" + getName()
+                    + "': it has no key prefix, so that would delete all keys of the Redis database, such as sessions."
+                    + " Give it a prefix, by removing spring.cache.redis.use-key-prefix=false or disableKeyPrefix(). If"
+                    + " the database holds only this cache, set lockstep.caching.clear-whole-database=" + getName());
+        }
     }
 
     private void supersedeAll(CacheScope scope) {
@@ -584,7 +563,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     }
 
     ScopeRemover removerOf(CacheScope scope) {
-        return new ScopeRemover(scope, context, pendingChanges::wasPutSinceClear);
+        return new ScopeRemover(scope, context);
     }
 
     /** Drops a key that this JVM has changed, without waiting for the invalidation. */

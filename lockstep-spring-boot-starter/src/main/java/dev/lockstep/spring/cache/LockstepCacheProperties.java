@@ -2,9 +2,9 @@ package dev.lockstep.spring.cache;
 
 import dev.lockstep.nearcache.NearCacheSpec;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import org.springframework.boot.context.properties.ConfigurationProperties;
-import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
@@ -58,29 +58,21 @@ public record LockstepCacheProperties(
      *     With load, storing a value also succeeds after waiting in vain for lockstep.durability.replicas.
      * @param timeout How long a read waits for Redis before the value is loaded. After a timeout, later reads bypass Redis
      *     until it is available again.
-     * @param allManagers Whether these settings also apply to caches of custom cache managers that no property refers to.
-     *     With Spring Boot 4, replica reads imply it, unless the cache writer has immediateWrites().
+     * @param allManagers Whether these settings apply to the application's own cache managers. If false, they apply only to caches that
+     *     a property refers to, and with Spring Boot 4 and replica reads to those whose cache writer lacks immediateWrites().
      * @param deferEvictions Whether evictions and puts also give up after lockstep.caching.timeout instead of waiting for a failover.
      *     The entry is then deleted when Redis is available again.
+     * @param clearWholeDatabase Names or patterns of caches without a key prefix that may be cleared, which deletes all keys of their
+     *     Redis database. Clearing any other cache without a prefix throws.
      */
     public record Caching(
             @DefaultValue("true") boolean enabled,
             @DefaultValue("load") OnFailure onFailure,
             @DefaultValue("2s") Duration timeout,
-            @DefaultValue("false") boolean allManagers,
-            @DefaultValue("false") boolean deferEvictions) {
+            @DefaultValue("true") boolean allManagers,
+            @DefaultValue("true") boolean deferEvictions,
+            @DefaultValue List<String> clearWholeDatabase) {
 
-        /** Lets evictions wait out a failover. */
-        public Caching(boolean enabled, OnFailure onFailure, Duration timeout, boolean allManagers) {
-            this(enabled, onFailure, timeout, allManagers, false);
-        }
-
-        /** Leaves the application's own cache managers out. */
-        public Caching(boolean enabled, OnFailure onFailure, Duration timeout) {
-            this(enabled, onFailure, timeout, false);
-        }
-
-        @ConstructorBinding
         public Caching {
             if (timeout.isZero() || timeout.isNegative()) {
                 throw new IllegalArgumentException(

@@ -3,6 +3,7 @@ package dev.lockstep.spring.cache;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.cache.OutageState.Phase;
+import dev.lockstep.spring.internal.connection.CacheWrite;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -11,6 +12,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.UnaryOperator;
@@ -67,6 +70,9 @@ final class Outage {
     /** Ends only under the lock, so that no key is marked afterwards. */
     private final AtomicReference<OutageState> state = new AtomicReference<>(OutageState.INITIAL);
 
+    private final CompletableFuture<@Nullable Void> ended = new CompletableFuture<>();
+    private final AtomicBoolean delaysStop = new AtomicBoolean();
+
     private final AtomicInteger readFailures = new AtomicInteger();
     private final AtomicInteger skippedReads = new AtomicInteger();
 
@@ -100,6 +106,13 @@ final class Outage {
 
     private Phase enter(Phase phase) {
         return transition(before -> before.in(phase)).phase();
+    }
+
+    /** Makes a shutdown wait for the repair, as it would have waited for the caller of a change that is now deferred. */
+    void delayStop() {
+        if (!delaysStop.getAndSet(true)) {
+            factory.internals().delayStopUntil(ended);
+        }
     }
 
     void onReadFailed() {
@@ -139,11 +152,11 @@ final class Outage {
             merge(wrappedKey, digest);
         } else if (overflowedScopes.size() >= PendingClears.MAX_SCOPES && !overflowedScopes.contains(scope)) {
             throw PendingClears.capacityExceeded(scope);
-        } else if (overflowedScopes.add(scope) && !scope.hasPrefix()) {
+        } else if (overflowedScopes.add(scope) && !scope.isClearable()) {
             log.warn(
                     "More than {} entries changed while Redis was unavailable, too many to evict individually. The"
-                            + " cache '{}' has no key prefix, so it cannot be cleared safely either, and may return"
-                            + " stale values until they expire. Set spring.cache.redis.use-key-prefix=true",
+                            + " cache '{}' has no key prefix, or its writer changes keys, so it cannot be cleared safely"
+                            + " either. It may return stale values until they expire, or until you delete them",
                     MAX_DIRTY_KEYS,
                     scope.cache().getName());
         }
@@ -162,7 +175,8 @@ final class Outage {
                 try {
                     byte[][] outdated = findOutdated(batch);
                     if (outdated.length > 0) {
-                        connection.keyCommands().del(outdated);
+                        CacheWrite.deletion(null)
+                                .run(() -> connection.keyCommands().del(outdated));
                     }
                     enter(Phase.REPAIRING);
                 } catch (RuntimeException e) {
@@ -202,7 +216,7 @@ final class Outage {
 
     /** Takes the next keys to delete. A key that is marked again is deleted again. The outage ends when none is left. */
     private synchronized Map<ByteBuffer, String> takeBatch() {
-        overflowedScopes.stream().filter(CacheScope::hasPrefix).forEach(pendingClears::add);
+        overflowedScopes.stream().filter(CacheScope::isClearable).forEach(pendingClears::defer);
         overflowedScopes.clear();
         Map<ByteBuffer, String> batch = new LinkedHashMap<>();
         digestByDirtyKey.entrySet().stream()
@@ -226,5 +240,6 @@ final class Outage {
 
     synchronized void end() {
         enter(Phase.ENDED);
+        ended.complete(null);
     }
 }

@@ -67,7 +67,7 @@ final class OutageTracker implements AutoCloseable {
     private final AtomicInteger outageStarts = new AtomicInteger();
 
     private final LongAdder bypassedReads = new LongAdder();
-    /** The scopes whose clearing is being retried in the background. Reads bypass their keys until that has succeeded. */
+    /** The scopes that are being cleared in the background. Reads bypass their keys until that has succeeded. */
     private final PendingClears pendingClears;
 
     private final AtomicBoolean unconfirmedLogged = new AtomicBoolean();
@@ -85,6 +85,10 @@ final class OutageTracker implements AutoCloseable {
         this.readTimeout = readTimeout;
         this.updateTimeout = defersEvictions ? readTimeout : null;
         this.pendingClears = new PendingClears(factory);
+    }
+
+    PendingClears pendingClears() {
+        return pendingClears;
     }
 
     /** The reads that counted as misses because Redis could not be reached. */
@@ -228,7 +232,7 @@ final class OutageTracker implements AutoCloseable {
         Thread caller = Thread.currentThread();
         return command.send(action == Action.SEND ? updateTimeout : readTimeout).handle((result, failure) -> {
             if (failure != null) {
-                onWriteFailed(scope, key, CacheCommand.unwrap(failure));
+                onWriteFailed(operation, scope, key, CacheCommand.unwrap(failure));
             } else if (outageStarts.get() != startsBefore) {
                 // An outage began while this write was in flight. A newer write of the key may have been deferred, so
                 // this value must not stay.
@@ -236,7 +240,7 @@ final class OutageTracker implements AutoCloseable {
                         Thread.currentThread() == caller && scope.cache().mayBlock();
                 Executor executor = blocking ? Runnable::run : BlockingThreads.EXECUTOR;
                 executor.execute(() -> CacheCommand.resultOf(
-                        write(Operation.UPDATE, scope, key, scope.cache().removal(key, true))));
+                        write(Operation.UPDATE, scope, key, new EntryWrites(factory).deletion(key, true))));
             }
             return result;
         });
@@ -246,11 +250,20 @@ final class OutageTracker implements AutoCloseable {
     private Action deferOrDecide(Operation operation, CacheScope scope, byte[] key, byte @Nullable [] loaded) {
         Outage outage = observe(key);
         Action action = decide(operation, key, outage);
-        boolean hasEnded = action == Action.SKIP && outage != null && !outage.markDirty(scope, key, loaded);
+        boolean hasEnded = action == Action.SKIP && outage != null && !defer(outage, operation, scope, key, loaded);
         return hasEnded ? decide(operation, key, null) : action;
     }
 
-    private void onWriteFailed(CacheScope scope, byte[] key, RuntimeException failure) {
+    /** Returns false if the outage has already ended. */
+    private static boolean defer(
+            Outage outage, Operation operation, CacheScope scope, byte[] key, byte @Nullable [] loaded) {
+        if (operation == Operation.UPDATE) {
+            outage.delayStop();
+        }
+        return outage.markDirty(scope, key, loaded);
+    }
+
+    private void onWriteFailed(Operation operation, CacheScope scope, byte[] key, RuntimeException failure) {
         throwUnlessTolerated(failure);
         if (isOutOfMemory(failure) && !outOfMemoryLogged.getAndSet(true)) {
             log.warn("Caching is paused because Redis is out of memory. Raise maxmemory, or set a"
@@ -260,7 +273,7 @@ final class OutageTracker implements AutoCloseable {
         do {
             // A primary that only refuses writes goes on serving the keys that are not dirty.
             outage = isOutage(failure) ? onUnreachable(key, reasonOf(failure)) : getOrStartOutage(key);
-        } while (!outage.markDirty(scope, key, null) && !closed);
+        } while (!defer(outage, operation, scope, key, null) && !closed);
         recordIfRefused(shardOf(key), outage, failure);
     }
 
@@ -286,7 +299,7 @@ final class OutageTracker implements AutoCloseable {
     /** Clears a cache's entries under one prefix, now or as soon as all shards are reachable. */
     void clear(CacheScope scope) {
         if (byShard.values().stream().noneMatch(outage -> outage.state().wasUnreachable())
-                && !pendingClears.has(scope)) {
+                && !pendingClears.isDeferred(scope)) {
             try {
                 scope.cache().removerOf(scope).removeAll(updateTimeout);
                 return;
@@ -300,7 +313,7 @@ final class OutageTracker implements AutoCloseable {
             }
         }
         pendingClears.checkCapacity(scope);
-        pendingClears.add(scope);
+        pendingClears.defer(scope);
     }
 
     /** The outage of the key's shard, which begins now if there is none. */

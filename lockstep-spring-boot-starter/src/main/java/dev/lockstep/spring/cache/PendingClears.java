@@ -7,18 +7,23 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import org.springframework.core.NestedExceptionUtils;
 import org.springframework.data.redis.RedisConnectionFailureException;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Retries cache clears that could not run at once, for example during an outage. Until a scope (a cache's entries under one key prefix) is
- * cleared, this process bypasses it. Thread-safe.
+ * Runs the cache clears that their callers cannot wait for, on an event loop or in an outage, and retries them until they succeed. Until a
+ * scope (a cache's entries under one key prefix) is cleared, this process bypasses it, except for the entries that it has put since.
+ * Thread-safe.
  */
 final class PendingClears implements AutoCloseable {
 
@@ -30,13 +35,17 @@ final class PendingClears implements AutoCloseable {
 
     private final LockstepConnectionFactory factory;
 
-    /** For each cache, the number of requests for each scope: a request that comes during a removal needs another removal. */
-    private final Map<LockstepCache, Map<CacheScope, Long>> requestCounts = new HashMap<>();
+    /** The queue of each cache. It runs one removal at a time, so that many tenants do not occupy all threads in an outage. */
+    private final Map<LockstepCache, Map<CacheScope, Clear>> queues = new HashMap<>();
 
-    /** Prefix length to prefix to the number of pending scopes. Every cache read looks its key up here, without a lock. */
-    private final Map<Integer, Map<String, Integer>> prefixesByLength = new ConcurrentHashMap<>();
+    /** Prefix length to prefix to its clears. Every cache call looks its key up here, without a lock. */
+    private final Map<Integer, Map<String, List<Clear>>> byPrefix = new ConcurrentHashMap<>();
+
+    /** The caches whose queue has been held up by a failure. */
+    private final Set<LockstepCache> deferred = ConcurrentHashMap.newKeySet();
 
     private final Set<LockstepCache> warned = ConcurrentHashMap.newKeySet();
+    private CompletableFuture<@Nullable Void> drained = new CompletableFuture<>();
     private volatile boolean closed;
 
     PendingClears(LockstepConnectionFactory factory) {
@@ -44,7 +53,7 @@ final class PendingClears implements AutoCloseable {
     }
 
     synchronized void checkCapacity(CacheScope scope) {
-        if (!has(scope) && requestCounts.getOrDefault(scope.cache(), Map.of()).size() >= MAX_SCOPES) {
+        if (!has(scope) && queues.getOrDefault(scope.cache(), Map.of()).size() >= MAX_SCOPES) {
             throw capacityExceeded(scope);
         }
     }
@@ -56,71 +65,111 @@ final class PendingClears implements AutoCloseable {
                         + " deferred cache clears has been reached. Retry when Redis is available again");
     }
 
+    /** Adds a clear that a failure has prevented. */
+    synchronized void defer(CacheScope scope) {
+        deferred.add(scope.cache());
+        add(scope);
+    }
+
     synchronized void add(CacheScope scope) {
-        Map<CacheScope, Long> pending = requestCounts.computeIfAbsent(scope.cache(), any -> new LinkedHashMap<>());
-        if (pending.merge(scope, 1L, Long::sum) == 1) {
-            countPrefix(scope.prefix(), 1);
-            if (pending.size() == 1) {
-                new PendingClear(scope, 1).schedule(0);
-            }
+        if (queues.isEmpty()) {
+            drained = new CompletableFuture<>();
+            factory.internals().delayStopUntil(drained);
+        }
+        Map<CacheScope, Clear> queue = queues.computeIfAbsent(scope.cache(), any -> new LinkedHashMap<>());
+        Clear clear = queue.get(scope);
+        if (clear != null) {
+            clear.laterPuts.reset();
+            clear.isRequestedAgain = true;
+            return;
+        }
+        clear = new Clear(scope);
+        queue.put(scope, clear);
+        byPrefix.computeIfAbsent(scope.prefix().length(), any -> new ConcurrentHashMap<>())
+                .computeIfAbsent(scope.prefix(), any -> new CopyOnWriteArrayList<>())
+                .add(clear);
+        if (queue.size() == 1) {
+            clear.start(0);
         }
     }
 
-    /**
-     * Completes or requeues a scope, and starts the cache's next removal. Each cache runs one removal at a time, so that many tenants do
-     * not occupy all threads in an outage.
-     *
-     * @param servedRequests the scope's request count when the removal began; 0 if the removal failed
-     */
-    private synchronized void onRemovalEnded(CacheScope scope, long servedRequests) {
-        Map<CacheScope, Long> pending = Objects.requireNonNull(requestCounts.get(scope.cache()));
-        long requested = Objects.requireNonNull(pending.remove(scope));
-        if (requested == servedRequests) {
-            countPrefix(scope.prefix(), -1);
+    /** Completes or requeues a clear, and starts the cache's next removal. */
+    private synchronized void onRemovalEnded(Clear clear, boolean isComplete, long pauseMillis) {
+        LockstepCache cache = clear.scope.cache();
+        Map<CacheScope, Clear> queue = Objects.requireNonNull(queues.get(cache));
+        queue.remove(clear.scope);
+        if (isComplete && !clear.isRequestedAgain) {
+            removePrefix(clear);
         } else {
-            pending.put(scope, requested); // at the end, so that a busy or failing tenant does not starve the others
+            queue.put(clear.scope, clear); // at the end, so that a busy or failing tenant does not starve the others
         }
-        if (pending.isEmpty()) {
-            requestCounts.remove(scope.cache());
-            warned.remove(scope.cache());
+        if (!queue.isEmpty()) {
+            queue.values().iterator().next().start(pauseMillis);
+            return;
+        }
+        queues.remove(cache);
+        warned.remove(cache);
+        if (deferred.remove(cache)) {
             log.info(
                     "Caches are using Redis again: the deferred clear of the cache '{}' has completed",
-                    scope.cache().getName());
-        } else {
-            Map.Entry<CacheScope, Long> next = pending.entrySet().iterator().next();
-            new PendingClear(next.getKey(), next.getValue()).schedule(servedRequests == 0 ? ERROR_RETRY_MILLIS : 0);
+                    cache.getName());
+        }
+        if (queues.isEmpty()) {
+            drained.complete(null);
         }
     }
 
-    private void countPrefix(String prefix, int delta) {
-        Map<String, Integer> prefixes =
-                prefixesByLength.computeIfAbsent(prefix.length(), any -> new ConcurrentHashMap<>());
-        prefixes.merge(prefix, delta, Integer::sum);
-        if (prefixes.remove(prefix, 0) && prefixes.isEmpty()) {
-            prefixesByLength.remove(prefix.length());
+    private void removePrefix(Clear clear) {
+        String prefix = clear.scope.prefix();
+        Map<String, List<Clear>> prefixes = Objects.requireNonNull(byPrefix.get(prefix.length()));
+        Objects.requireNonNull(prefixes.get(prefix)).remove(clear);
+        if (prefixes.remove(prefix, List.of()) && prefixes.isEmpty()) {
+            byPrefix.remove(prefix.length());
         }
     }
 
-    synchronized boolean has(CacheScope scope) {
-        return requestCounts.getOrDefault(scope.cache(), Map.of()).containsKey(scope);
+    private synchronized boolean has(CacheScope scope) {
+        return queues.getOrDefault(scope.cache(), Map.of()).containsKey(scope);
+    }
+
+    /** Whether a clear of this scope is waiting for Redis. */
+    boolean isDeferred(CacheScope scope) {
+        return deferred.contains(scope.cache()) && has(scope);
+    }
+
+    /** Whether Redis may still hold an entry of this key that a pending clear is to delete. */
+    boolean coversKey(byte[] key) {
+        return !byPrefix.isEmpty() && clearsOf(key).anyMatch(clear -> !clear.laterPuts.isStored(key));
+    }
+
+    /** The clears of all caches, since those without a prefix share their entries. */
+    private Stream<Clear> clearsOf(byte[] key) {
+        String text = CacheScope.textOf(key);
+        return byPrefix.entrySet().stream()
+                .filter(group -> group.getKey() <= text.length())
+                .flatMap(group -> group.getValue().getOrDefault(text.substring(0, group.getKey()), List.of()).stream());
     }
 
     /**
-     * Whether the key has the prefix of a pending clear of any cache. Caches without prefixes share their entries, so the cache does not
-     * matter.
+     * Returns a put whose value outlasts the clears that are pending when it is sent.
+     *
+     * @param isStored whether a result means that the put has replaced the entry
      */
-    boolean coversKey(byte[] key) {
-        if (prefixesByLength.isEmpty()) {
-            return false;
-        }
-        String text = CacheScope.textOf(key);
-        return prefixesByLength.entrySet().stream()
-                .anyMatch(group -> group.getKey() <= text.length()
-                        && group.getValue().containsKey(text.substring(0, group.getKey())));
+    <T> CacheCommand<T> spare(byte[] key, CacheCommand<T> put, Predicate<@Nullable T> isStored) {
+        return timeout -> {
+            if (byPrefix.isEmpty()) {
+                return put.send(timeout);
+            }
+            CompletableFuture<Boolean> outcome = new CompletableFuture<>();
+            clearsOf(key).forEach(clear -> clear.laterPuts.add(key, outcome));
+            return CompletableFuture.completedFuture(put)
+                    .thenCompose(command -> command.send(timeout))
+                    .whenComplete((result, failure) -> outcome.complete(failure == null && isStored.test(result)));
+        };
     }
 
     synchronized List<String> cacheNames() {
-        return requestCounts.keySet().stream().map(LockstepCache::getName).toList();
+        return queues.keySet().stream().map(LockstepCache::getName).toList();
     }
 
     @Override
@@ -128,55 +177,51 @@ final class PendingClears implements AutoCloseable {
         closed = true;
     }
 
-    /**
-     * The removal of one scope's entries. Each step is scheduled separately, so that it does not hold up other tasks on the same thread.
-     */
-    private final class PendingClear {
+    /** The clear of one scope. Each step is scheduled separately, so that it does not hold up other tasks on the same thread. */
+    private final class Clear {
 
         private final CacheScope scope;
-        /** Runs one step of the removal, such as one SCAN page, and returns true after the last. */
-        private final BooleanSupplier removal;
+        private final LaterPuts laterPuts = new LaterPuts();
 
-        private final long servedRequests;
+        /** A request that comes during a removal needs another removal. Guarded by the enclosing instance. */
+        private boolean isRequestedAgain;
 
-        PendingClear(CacheScope scope, long servedRequests) {
+        Clear(CacheScope scope) {
             this.scope = scope;
-            this.servedRequests = servedRequests;
-            this.removal = scope.cache().removerOf(scope).incrementalRemoval();
         }
 
-        void schedule(long delayMillis) {
+        void start(long delayMillis) {
+            isRequestedAgain = false;
+            schedule(scope.cache().removerOf(scope).incrementalRemoval(laterPuts), delayMillis);
+        }
+
+        private void schedule(BooleanSupplier removal, long delayMillis) {
             if (!closed) {
-                Schedulers.boundedElastic().schedule(this::step, delayMillis, TimeUnit.MILLISECONDS);
+                Schedulers.boundedElastic().schedule(() -> step(removal), delayMillis, TimeUnit.MILLISECONDS);
             }
         }
 
-        private void step() {
+        private void step(BooleanSupplier removal) {
             try {
                 if (removal.getAsBoolean()) {
-                    // Also drop the entries from the in-process cache.
                     scope.cache().evictAllNear(scope);
-                    onRemovalEnded(scope, servedRequests);
+                    onRemovalEnded(this, laterPuts.awaitSpared(), 0);
                 } else {
-                    schedule(0);
+                    schedule(removal, 0);
                 }
             } catch (RuntimeException e) {
-                onFailure(e);
-            }
-        }
-
-        private void onFailure(RuntimeException failure) {
-            boolean outage = OutageTracker.isOutage(failure);
-            if (!outage && !closed && factory.isRunning() && warned.add(scope.cache())) {
-                log.warn(
-                        "Cannot clear the cache '{}'. This process bypasses the cache and keeps retrying. Cause: {}",
-                        scope.cache().getName(),
-                        NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
-            }
-            if (outage) {
-                schedule(OUTAGE_RETRY_MILLIS);
-            } else {
-                onRemovalEnded(scope, 0);
+                deferred.add(scope.cache());
+                if (OutageTracker.isOutage(e)) {
+                    schedule(removal, OUTAGE_RETRY_MILLIS);
+                    return;
+                }
+                if (!closed && factory.isRunning() && warned.add(scope.cache())) {
+                    log.warn(
+                            "Cannot clear the cache '{}'. This process bypasses the cache and keeps retrying. Cause: {}",
+                            scope.cache().getName(),
+                            OutageTracker.reasonOf(e));
+                }
+                onRemovalEnded(this, false, ERROR_RETRY_MILLIS);
             }
         }
     }

@@ -11,7 +11,6 @@ import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntConsumer;
-import java.util.function.Predicate;
 import org.springframework.data.redis.connection.RedisConnection;
 
 /** Removes the entries of a cache by SCAN and UNLINK, so that Redis serves others in between. For one thread at a time. */
@@ -26,7 +25,6 @@ final class ScanRemoval {
 
     private final LockstepConnectionFactory factory;
     private final ScanArgs scanArgs;
-    private final Predicate<byte[]> isKept;
     private final IntConsumer onRemoved;
     private ScanCursor cursor = ScanCursor.INITIAL;
     private List<String> layoutAtPassStart = List.of();
@@ -34,13 +32,11 @@ final class ScanRemoval {
 
     /**
      * @param rawPattern the cache's key prefix followed by {@code *}, not escaped
-     * @param isKept the keys to leave alone
      * @param onRemoved receives the number of entries that each step removed
      */
-    ScanRemoval(LockstepConnectionFactory factory, byte[] rawPattern, Predicate<byte[]> isKept, IntConsumer onRemoved) {
+    ScanRemoval(LockstepConnectionFactory factory, byte[] rawPattern, IntConsumer onRemoved) {
         this.factory = factory;
         this.scanArgs = new ScanArgs().match(escapePrefix(rawPattern)).limit(SCAN_COUNT);
-        this.isKept = isKept;
         this.onRemoved = onRemoved;
     }
 
@@ -77,12 +73,12 @@ final class ScanRemoval {
         if (first) {
             layoutAtPassStart = currentLayout();
         }
-        byte[][] keys = page.getKeys().stream().filter(isKept.negate()).toArray(byte[][]::new);
+        byte[][] keys = page.getKeys().toArray(byte[][]::new);
         if (keys.length > 0) {
             try (RedisConnection connection = factory.getConnection()) {
-                connection.keyCommands().unlink(keys);
+                Long removed = connection.keyCommands().unlink(keys);
+                onRemoved.accept(removed == null ? 0 : removed.intValue());
             }
-            onRemoved.accept(keys.length);
         }
         cursor = page.isFinished() ? ScanCursor.INITIAL : page;
         // A slot may have moved to a shard that was done, or a new primary may have brought entries back.

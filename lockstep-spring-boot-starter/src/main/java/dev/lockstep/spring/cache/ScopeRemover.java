@@ -2,24 +2,18 @@ package dev.lockstep.spring.cache;
 
 import dev.lockstep.spring.cache.WriterParts.ClearStrategy;
 import dev.lockstep.spring.internal.PinnedKeyCache;
+import dev.lockstep.spring.internal.connection.CacheWrite;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
-import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Deletes a cache's entries under one key prefix from Redis, by SCAN or by the writer's own strategy.
- *
- * @param isKept the keys that a SCAN leaves alone
- */
-record ScopeRemover(CacheScope scope, LockstepCache.Context context, Predicate<byte[]> isKept) {
+/** Deletes a cache's entries under one key prefix from Redis, by SCAN or by the writer's own strategy. */
+record ScopeRemover(CacheScope scope, LockstepCache.Context context) {
 
     /** @param timeout of each command; null for that of the client */
     void removeAll(@Nullable Duration timeout) {
-        CacheCommand.resultOf(CacheCommand.<Void>blocking(() -> {
-                    removeAll();
-                    return null;
-                })
+        CacheCommand.resultOf(context.writes()
+                .eviction(null, CacheCommand.running(this::removeAll))
                 .send(timeout));
     }
 
@@ -29,7 +23,7 @@ record ScopeRemover(CacheScope scope, LockstepCache.Context context, Predicate<b
             new PinnedKeyCache(scope.cache(), scope.patternBytes()).clear();
             return;
         }
-        BooleanSupplier removal = incrementalRemoval();
+        BooleanSupplier removal = steps();
         boolean done;
         do {
             done = removal.getAsBoolean();
@@ -37,11 +31,15 @@ record ScopeRemover(CacheScope scope, LockstepCache.Context context, Predicate<b
     }
 
     /** As {@link #removeAll}, one step per call; true after the last. A failed step can be repeated. */
-    BooleanSupplier incrementalRemoval() {
+    BooleanSupplier incrementalRemoval(LaterPuts spared) {
+        BooleanSupplier steps = steps();
+        return () -> CacheWrite.deletion(spared).call(steps::getAsBoolean);
+    }
+
+    private BooleanSupplier steps() {
         ScanRemoval scan = new ScanRemoval(
                 context.factory(),
                 scope.patternBytes(),
-                isKept,
                 count -> context.statistics().incDeletesBy(scope.cache().getName(), count));
         return () -> {
             if (context.clearStrategy() != ClearStrategy.CUSTOM && !scope.hasWildcardPrefix()) {

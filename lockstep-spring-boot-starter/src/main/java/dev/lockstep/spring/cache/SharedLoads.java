@@ -2,6 +2,7 @@ package dev.lockstep.spring.cache;
 
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
@@ -16,7 +17,11 @@ import org.jspecify.annotations.Nullable;
  * Coalesces concurrent loads of a cache key, across threads and processes.
  *
  * <p>The first caller loads. The other threads of this process wait for its result. If it fails, they all load at once, since
- * failing one by one would multiply the wait. Between processes, a lock key in Redis ({@link LoadClaims}) decides. Thread-safe.
+ * failing one by one would multiply the wait. Between processes, a lock key in Redis ({@link LoadClaims}) decides.
+ *
+ * <p>A load may itself be waiting for a caller of its key, as when it hands a nested call to another thread. Nothing links the two, but that
+ * caller has another {@link CallPath}. So the first caller of each other path waits only briefly, and then loads for all of its path. A slow
+ * load is thus repeated once per path, however many callers there are. Thread-safe.
  */
 final class SharedLoads {
 
@@ -28,7 +33,7 @@ final class SharedLoads {
         this(claims, Duration.ofMinutes(1));
     }
 
-    /** @param maxWait how long after its start a load is waited for, since it may itself be waiting for a caller */
+    /** @param maxWait how long after its start a load is waited for, since it may never end */
     SharedLoads(LoadClaims claims, Duration maxWait) {
         this.claims = claims;
         this.maxWait = maxWait;
@@ -39,6 +44,10 @@ final class SharedLoads {
 
         private final ByteBuffer key;
         private final byte[] keyBytes;
+        private final int callPath;
+        /** The first waiting caller of each other call path. */
+        private final Map<Integer, LoadTicket> firstWaiterByPath = new ConcurrentHashMap<>();
+
         private final CompletableFuture<byte @Nullable []> result = new CompletableFuture<>();
         /** What the other callers wait for: the result, or null once this load has taken too long. */
         private final CompletableFuture<byte @Nullable []> resultOrTimeout = result.copy();
@@ -50,7 +59,8 @@ final class SharedLoads {
         /** The overdue load that this one has replaced. It may still store its value, so it must learn of changes to the key. */
         private volatile @Nullable LoadTicket replaced;
 
-        private LoadTicket(byte[] keyBytes) {
+        private LoadTicket(byte[] keyBytes, int callPath) {
+            this.callPath = callPath;
             this.key = ByteBuffer.wrap(keyBytes);
             this.keyBytes = keyBytes;
         }
@@ -107,6 +117,19 @@ final class SharedLoads {
             }
         }
 
+        /** The value for a waiting caller; null if it has to load. */
+        private CompletableFuture<byte @Nullable []> resultFor(LoadTicket waiter) {
+            if (waiter.callPath == callPath) {
+                return resultOrTimeout;
+            }
+            LoadTicket first = firstWaiterByPath.putIfAbsent(waiter.callPath, waiter);
+            return first == null
+                    ? resultOrTimeout
+                            .copy()
+                            .completeOnTimeout(null, CallPath.MAX_WAIT_FOR_OTHER.toMillis(), TimeUnit.MILLISECONDS)
+                    : resultOrTimeout.applyToEither(first.resultOrTimeout, value -> value);
+        }
+
         private LoadTicket completeWithExisting(byte[] value) {
             sharedValue = value;
             complete(value);
@@ -117,16 +140,17 @@ final class SharedLoads {
     /**
      * Completes when the caller must load the key, or another caller has loaded it.
      *
+     * @param callPath the caller's {@link CallPath#id}
      * @param isValue whether bytes found at the key count as its value
      * @param localOnly whether to skip the coordination with other processes
      */
-    CompletableFuture<LoadTicket> acquire(byte[] key, Predicate<byte[]> isValue, boolean localOnly) {
-        LoadTicket ticket = new LoadTicket(key);
+    CompletableFuture<LoadTicket> acquire(byte[] key, int callPath, Predicate<byte[]> isValue, boolean localOnly) {
+        LoadTicket ticket = new LoadTicket(key, callPath);
         LoadTicket other = register(ticket);
         if (other == null) {
             return localOnly ? CompletableFuture.completedFuture(ticket) : claimAcrossProcesses(ticket, isValue);
         }
-        return other.resultOrTimeout.thenApply(value -> {
+        return other.resultFor(ticket).thenApply(value -> {
             ticket.sharedValue = value;
             // Only the registered load learns of changes to the key, so the others must not store their values.
             if (value == null && register(ticket) != null) {
@@ -160,7 +184,7 @@ final class SharedLoads {
 
     /** A ticket for which no other caller waits. */
     LoadTicket unshared(byte[] key) {
-        return new LoadTicket(key);
+        return new LoadTicket(key, 0);
     }
 
     /** Call before this process changes a key, so that later callers do not get the result of a running load. */
@@ -188,7 +212,7 @@ final class SharedLoads {
     }
 
     private CompletableFuture<LoadTicket> claimAcrossProcesses(LoadTicket ticket, Predicate<byte[]> isValue) {
-        return claims.claim(ticket.keyBytes, isValue).thenApply(claim -> {
+        return claims.claim(ticket.keyBytes, ticket.callPath, isValue).thenApply(claim -> {
             ticket.claim = claim;
             return claim.existingValue() == null ? ticket : ticket.completeWithExisting(claim.existingValue());
         });

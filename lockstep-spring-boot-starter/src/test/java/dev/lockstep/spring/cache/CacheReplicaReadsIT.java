@@ -31,9 +31,10 @@ import reactor.core.scheduler.Schedulers;
 class CacheReplicaReadsIT {
 
     private static final Duration BOUND = Duration.ofSeconds(30);
+    private static final String WAITING_EVICTIONS = "lockstep.caching.defer-evictions=false";
 
     private static void withFrozenPrimary(String timeout, String view, BiConsumer<Cache, LocalServer> test) {
-        withFrozenPrimary(test, "lockstep.timeout=" + timeout, "lockstep.caching.timeout=20s", view);
+        withFrozenPrimary(test, "lockstep.timeout=" + timeout, "lockstep.caching.timeout=20s", WAITING_EVICTIONS, view);
     }
 
     private static void withFrozenPrimary(BiConsumer<Cache, LocalServer> test, String... properties) {
@@ -115,12 +116,13 @@ class CacheReplicaReadsIT {
                 },
                 "lockstep.timeout=1h",
                 "lockstep.caching.timeout=1s",
-                "lockstep.view=session");
+                "lockstep.view=session",
+                WAITING_EVICTIONS);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"evict", "put", "clear"})
-    void theFirstChangeIsDeferredOnRequest(String change) {
+    void theFirstChangeIsDeferred(String change) {
         withFrozenPrimary(
                 (cache, primary) -> assertDeferred(cache, primary, () -> {
                     switch (change) {
@@ -131,8 +133,7 @@ class CacheReplicaReadsIT {
                 }),
                 "lockstep.timeout=1h",
                 "lockstep.caching.timeout=1s",
-                "lockstep.view=session",
-                "lockstep.caching.defer-evictions=true");
+                "lockstep.view=session");
     }
 
     private static void assertDeferred(Cache cache, LocalServer frozenPrimary, Runnable changeOfApple) {

@@ -14,6 +14,7 @@ import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -24,6 +25,9 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
@@ -35,6 +39,8 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.cache.CacheAutoConfiguration;
 import org.springframework.boot.autoconfigure.cache.CacheManagerCustomizer;
@@ -48,6 +54,7 @@ import org.springframework.cache.concurrent.ConcurrentMapCache;
 import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.dao.InvalidDataAccessApiUsageException;
 import org.springframework.data.redis.cache.BatchStrategies;
 import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheConfiguration;
@@ -128,14 +135,35 @@ class CachesIT {
     }
 
     @Test
-    @ExtendWith(OutputCaptureExtension.class)
-    void theStartWarnsThatClearingACacheWithoutAPrefixDeletesOtherKeys(CapturedOutput output) {
-        shop("spring.cache.redis.use-key-prefix=false").run(application -> {
-            assertThat(output).containsPattern("WARN.*cacheManager has caches without a key prefix");
-            redis.primary().command("SET", "session", "of a user");
-            application.getBean(Products.class).allChanged();
-            assertThat(entries()).isEmpty();
-        });
+    void aCacheWithoutAPrefixDoesNotClearTheDatabase() {
+        shop("spring.cache.redis.use-key-prefix=false", "lockstep.caching.clear-whole-database=other")
+                .run(application -> {
+                    RedisCache prices =
+                            (RedisCache) application.getBean(CacheManager.class).getCache("prices");
+                    redis.primary().command("MSET", "session", "of a user", "apple", "old");
+
+                    for (Runnable clear : List.<Runnable>of(
+                            application.getBean(Products.class)::allChanged,
+                            prices::invalidate,
+                            () -> prices.clear("*"))) {
+                        assertThatThrownBy(clear::run)
+                                .isInstanceOf(InvalidDataAccessApiUsageException.class)
+                                .hasMessageContainingAll("'prices'", "lockstep.caching.clear-whole-database=prices");
+                    }
+                    prices.clear("app*");
+
+                    assertThat(entries()).containsOnlyKeys("session");
+                });
+    }
+
+    @Test
+    void aCacheWithoutAPrefixClearsADatabaseOfItsOwn() {
+        shop("spring.cache.redis.use-key-prefix=false", "lockstep.caching.clear-whole-database=prices")
+                .run(application -> {
+                    redis.primary().command("SET", "apple", "old");
+                    application.getBean(Products.class).allChanged();
+                    assertThat(entries()).isEmpty();
+                });
     }
 
     @Test
@@ -279,6 +307,47 @@ class CachesIT {
             assertThat(prices.get("apple", String.class)).isEqualTo("1.00");
             assertThat(prices.get("pear", String.class)).isEqualTo("2.00");
         });
+    }
+
+    @Tag("long")
+    @ParameterizedTest
+    @ValueSource(strings = {"thread", "future", "pod"})
+    void aSynchronizedLoadCanWaitForAnotherCallerOfItsKeyDuringAStampede(String inner) {
+        shop().run(one -> shop().run(other -> {
+            Cache prices = one.getBean(CacheManager.class).getCache("prices");
+            Cache innerPrices = (inner.equals("pod") ? other : one)
+                    .getBean(CacheManager.class)
+                    .getCache("prices");
+            AtomicInteger loads = new AtomicInteger();
+            Supplier<CompletableFuture<String>> loader = () -> {
+                loads.incrementAndGet();
+                return CompletableFuture.supplyAsync(
+                                () -> innerPrices.get("apple", () -> "1.00"), task -> new Thread(task).start())
+                        .orTimeout(30, TimeUnit.SECONDS);
+            };
+            Callable<String> call = inner.equals("future")
+                    ? () -> prices.retrieve("apple", loader).join()
+                    : () -> prices.get("apple", () -> loader.get().join());
+
+            assertThat(together(Collections.nCopies(20, call))).containsOnly("1.00");
+            assertThat(loads).hasValue(1);
+        }));
+    }
+
+    @Tag("long")
+    @Test
+    void aSlowLoadIsSharedByAllThreadsAndPodsOfACallPath() {
+        shop().run(one -> shop().run(other -> {
+            List<Products> pods = List.of(one.getBean(Products.class), other.getBean(Products.class));
+            pods.forEach(pod -> pod.loadsTake(4000));
+            List<Callable<String>> calls = new ArrayList<>();
+            for (int i = 0; i < 40; i++) {
+                Products pod = pods.get(i % 2);
+                calls.add(() -> pod.priceOnce("apple"));
+            }
+            assertThat(together(calls)).containsOnly("1.00");
+            assertThat(pods.get(0).asked() + pods.get(1).asked()).isEqualTo(1);
+        }));
     }
 
     @Test

@@ -125,7 +125,7 @@ class EmptyingIT {
                 fill(application, "other::", 19);
                 fill(application, "prices::", 1);
                 LockstepCache prices = (LockstepCache) cache(application, "prices");
-                BooleanSupplier removal = prices.removerOf(prices.scope()).incrementalRemoval();
+                BooleanSupplier removal = prices.removerOf(prices.scope()).incrementalRemoval(new LaterPuts());
                 for (int i = 0; i < 15; i++) {
                     assertThat(removal.getAsBoolean()).isFalse();
                 }
@@ -149,7 +149,7 @@ class EmptyingIT {
                         .until(() -> servers.replicas().stream()
                                 .allMatch(replica -> "10000".equals("" + replica.command("DBSIZE"))));
                 LockstepCache prices = (LockstepCache) cache(application, "prices");
-                BooleanSupplier removal = prices.removerOf(prices.scope()).incrementalRemoval();
+                BooleanSupplier removal = prices.removerOf(prices.scope()).incrementalRemoval(new LaterPuts());
                 assertThat(removal.getAsBoolean()).isFalse();
                 servers.primary().kill();
                 await().atMost(SOON).ignoreExceptions().until(removal::getAsBoolean);
@@ -288,10 +288,6 @@ class EmptyingIT {
                         awaitUse(prices);
                         assertThat(redis(application).get("login")).isEqualTo("kept");
                         assertThat(redis(application).exists("prices::apple")).isZero();
-                        prices.clear();
-                        assertThat(redis(application).dbsize())
-                                .as("as Spring clears it")
-                                .isEqualTo(prefix ? 1 : 0);
                     });
         }
     }

@@ -107,7 +107,8 @@ class LoadClaimsIT {
     @Test
     void aSupersededLoadLeavesTheClaimOfItsSuccessor() {
         SharedLoads loads = new SharedLoads(claims);
-        SharedLoads.LoadTicket ticket = loads.acquire(KEY, value -> true, false).join();
+        SharedLoads.LoadTicket ticket =
+                loads.acquire(KEY, 0, value -> true, false).join();
         loads.supersede(KEY);
         await().until(() -> server.calls("del") == 1);
         claimInAnotherPod();
@@ -130,8 +131,8 @@ class LoadClaimsIT {
     void afterAFailedLoadAllWaitersLoadAndOneStores() {
         SharedLoads loads = new SharedLoads(claims);
         SharedLoads.LoadTicket failing =
-                loads.acquire(KEY, value -> true, false).join();
-        var waiters = Stream.generate(() -> loads.acquire(KEY, value -> true, false))
+                loads.acquire(KEY, 0, value -> true, false).join();
+        var waiters = Stream.generate(() -> loads.acquire(KEY, 0, value -> true, false))
                 .limit(3)
                 .toList();
         assertThat(waiters).noneMatch(CompletableFuture::isDone);
@@ -147,9 +148,10 @@ class LoadClaimsIT {
     @Test
     void aWaiterTakesOverALoadThatDoesNotEndAndBothLearnOfAChange() {
         SharedLoads loads = new SharedLoads(claims, Duration.ofMillis(10));
-        SharedLoads.LoadTicket overdue = loads.acquire(KEY, value -> true, true).join();
+        SharedLoads.LoadTicket overdue =
+                loads.acquire(KEY, 0, value -> true, true).join();
 
-        CompletableFuture<SharedLoads.LoadTicket> waiter = loads.acquire(KEY, value -> true, true);
+        CompletableFuture<SharedLoads.LoadTicket> waiter = loads.acquire(KEY, 0, value -> true, true);
         assertThat(waiter)
                 .succeedsWithin(Duration.ofSeconds(20))
                 .matches(ticket -> ticket.sharedValue() == null && !ticket.isSuperseded());
@@ -173,7 +175,7 @@ class LoadClaimsIT {
     }
 
     private CompletableFuture<LoadClaims.Claim> claim() {
-        return claims.claim(KEY, value -> true);
+        return claims.claim(KEY, 0, value -> true);
     }
 
     private void advanceMillis(long millis) {

@@ -203,7 +203,7 @@ class CacheConfigurationsIT {
                                 Stream.of(
                                         withoutJpa,
                                         "lockstep.database.create-tables=true",
-                                        "lockstep.caching.all-managers=true"),
+                                        "lockstep.caching.clear-whole-database=*"),
                                 caches().flatMap(DrawnCache::properties))
                         .toArray(String[]::new));
     }

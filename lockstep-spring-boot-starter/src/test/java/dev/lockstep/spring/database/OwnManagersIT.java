@@ -381,7 +381,7 @@ class OwnManagersIT {
 
     @ParameterizedTest
     @CsvSource({"PLAIN, false", "PLAIN, true", "OWN_WRITER, true"})
-    void otherCachesSurviveAnOutageOnlyWithTheProperty(ManagerKind kind, boolean allManagers) {
+    void otherCachesSurviveAnOutageUnlessTheyAreLeftOut(ManagerKind kind, boolean allManagers) {
         shop(factory -> kind.create(factory, Map.of()), "lockstep.caching.all-managers=" + allManagers)
                 .run(shop -> {
                     Shop.Prices prices = shop.getBean(Shop.Prices.class);
@@ -429,32 +429,31 @@ class OwnManagersIT {
     @ParameterizedTest
     @CsvSource({"false", "true"})
     void anEvictionThatThePrimaryRefusesIsRepeated(boolean afterOutage) {
-        shop(factory -> RedisCacheManager.builder(factory).build(), "lockstep.caching.all-managers=true")
-                .run(shop -> {
-                    Cache cache = Shop.cache(shop, "prices");
-                    cache.put(1, 10);
-                    cache.put(2, 20);
-                    redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "9");
+        shop(factory -> RedisCacheManager.builder(factory).build()).run(shop -> {
+            Cache cache = Shop.cache(shop, "prices");
+            cache.put(1, 10);
+            cache.put(2, 20);
+            redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "9");
 
-                    if (afterOutage) {
-                        LocalServer primary = redis.primary();
-                        primary.pause();
-                        assertThat(cache.get(1)).isNull();
-                        cache.evict(1);
-                        primary.resume();
-                    } else {
-                        cache.evict(1);
-                    }
-                    await().until(() -> String.valueOf(redis.primary().command("INFO", "errorstats"))
-                            .matches("(?s).*NOREPLICAS:count=([3-9]|\\d\\d).*"));
-                    assertThat(cache.get(1)).isNull();
-                    assertThat(cache.get(2, Integer.class)).isEqualTo(20);
-                    assertThat(cache.get(3, () -> 30)).isEqualTo(30);
+            if (afterOutage) {
+                LocalServer primary = redis.primary();
+                primary.pause();
+                assertThat(cache.get(1)).isNull();
+                cache.evict(1);
+                primary.resume();
+            } else {
+                cache.evict(1);
+            }
+            await().until(() -> String.valueOf(redis.primary().command("INFO", "errorstats"))
+                    .matches("(?s).*NOREPLICAS:count=([3-9]|\\d\\d).*"));
+            assertThat(cache.get(1)).isNull();
+            assertThat(cache.get(2, Integer.class)).isEqualTo(20);
+            assertThat(cache.get(3, () -> 30)).isEqualTo(30);
 
-                    redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "0");
-                    await().untilAsserted(() -> assertThat(redis.primary().command("KEYS", "prices::*"))
-                            .isEqualTo(List.of("prices::2")));
-                });
+            redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "0");
+            await().untilAsserted(() ->
+                    assertThat(redis.primary().command("KEYS", "prices::*")).isEqualTo(List.of("prices::2")));
+        });
     }
 
     @Test
@@ -462,11 +461,7 @@ class OwnManagersIT {
         RedisCacheConfiguration idle = RedisCacheConfiguration.defaultCacheConfig()
                 .entryTtl(Duration.ofHours(1))
                 .enableTimeToIdle();
-        shop(
-                        factory -> RedisCacheManager.builder(factory)
-                                .cacheDefaults(idle)
-                                .build(),
-                        "lockstep.caching.all-managers=true")
+        shop(factory -> RedisCacheManager.builder(factory).cacheDefaults(idle).build())
                 .run(shop -> {
                     redis.primary().command("CONFIG", "SET", "min-replicas-to-write", "9");
                     assertThat(shop.getBean(Shop.Prices.class).of(1)).isEqualTo(10);

@@ -7,6 +7,7 @@ import dev.lockstep.spring.internal.Expiries;
 import dev.lockstep.spring.internal.ImmutableTypes;
 import dev.lockstep.spring.internal.PinnedKeyCache;
 import dev.lockstep.spring.internal.WriterProbe;
+import dev.lockstep.spring.internal.connection.CacheWrite;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
@@ -115,11 +116,7 @@ public final class SpringCacheFormat extends RedisCache implements ValueCodec<Ob
         @Override
         public void run() {
             PinnedKeyCache pinned = new PinnedKeyCache(cache, ByteUtils.getBytes(redisKey));
-            if (isPattern) {
-                pinned.clear();
-            } else {
-                pinned.evictPinnedKey();
-            }
+            CacheWrite.deletion(null).run(isPattern ? pinned::clear : pinned::evictPinnedKey);
         }
     }
 
