@@ -3,6 +3,8 @@ package dev.lockstep.spring.cache;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import dev.lockstep.spring.internal.connection.InterfaceProxy;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Proxy;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Primary;
 import org.springframework.data.redis.cache.BatchStrategies;
@@ -30,7 +32,7 @@ class Writers {
     @Bean
     RedisCacheManager counting(RedisConnectionFactory factory) {
         RedisCacheWriter standard = blocking(factory);
-        return managerOf((method, arguments) -> {
+        return managerOf((proxy, method, arguments) -> {
             Object result = InterfaceProxy.invokeOn(standard, method, arguments);
             if (method.getName().equals("put")) {
                 try (RedisConnection connection = factory.getConnection()) {
@@ -45,7 +47,7 @@ class Writers {
     @Bean
     RedisCacheManager prefixing(RedisConnectionFactory factory) {
         RedisCacheWriter standard = blocking(factory);
-        return managerOf((method, arguments) -> {
+        return managerOf((proxy, method, arguments) -> {
             if (arguments != null && arguments.length > 1 && arguments[1] instanceof byte[]) {
                 arguments[1] = prefixed("tenant:", arguments[1]);
             }
@@ -59,8 +61,9 @@ class Writers {
                 .writer();
     }
 
-    private static RedisCacheManager managerOf(InterfaceProxy writer) {
-        return RedisCacheManager.builder(InterfaceProxy.of(RedisCacheWriter.class, writer))
+    private static RedisCacheManager managerOf(InvocationHandler writer) {
+        Class<?>[] types = {RedisCacheWriter.class};
+        return RedisCacheManager.builder((RedisCacheWriter) Proxy.newProxyInstance(Writers.class.getClassLoader(), types, writer))
                 .build();
     }
 
