@@ -185,7 +185,7 @@ class SessionFactoriesIT {
     }
 
     @Test
-    void aHistoryThatIsGoneIsReportedOnlyByItsOwnFactory() {
+    void anUnknownHistoryIsReportedByNoFactory() {
         Pod pod = pods.get("same");
         String token = pods.get("front")
                 .write(null, "logins", "kept")
@@ -194,9 +194,8 @@ class SessionFactoriesIT {
         pod.read(token, "carts");
         pod.read(token, "stock");
         assertThat(pods.get("loginsOnly").read(token, "logins")).isEqualTo("kept");
-        assertThat(rollbacks()).isEqualTo(rollbacks);
         assertThat(pod.read(token, "logins")).isEqualTo("kept");
-        assertThat(rollbacks()).isEqualTo(rollbacks + 1);
+        assertThat(rollbacks()).isEqualTo(rollbacks);
     }
 
     /** As after the promotion of a standby: the two groups have the same name, and other addresses. */

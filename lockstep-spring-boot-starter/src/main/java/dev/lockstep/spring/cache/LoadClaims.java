@@ -2,6 +2,7 @@ package dev.lockstep.spring.cache;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.View;
+import dev.lockstep.spring.internal.CallPath;
 import io.lettuce.core.SetArgs;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import java.nio.charset.StandardCharsets;

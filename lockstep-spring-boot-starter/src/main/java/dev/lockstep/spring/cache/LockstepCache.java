@@ -7,6 +7,7 @@ import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.cache.OutageState.Operation;
 import dev.lockstep.spring.cache.WriterParts.ClearStrategy;
 import dev.lockstep.spring.internal.CacheNames;
+import dev.lockstep.spring.internal.CallPath;
 import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.Expiries;
 import dev.lockstep.spring.internal.ValueLoaders;

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.cache;
 
+import dev.lockstep.spring.internal.CallPath;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Map;

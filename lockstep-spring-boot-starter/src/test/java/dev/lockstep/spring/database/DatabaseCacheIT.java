@@ -30,6 +30,7 @@ import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -522,5 +523,15 @@ class DatabaseCacheIT {
             threads.shutdownNow();
         }
         assertThat(prices.of(id)).isEqualTo(10 * id + 299);
+    }
+
+    @Tag("long")
+    @Test
+    void aSynchronizedLoadCanWaitForAnotherCallerOfItsKey() {
+        Cache cache = Shop.cache(shop, "prices");
+        Shop.fill(cache, id, () -> prices.of(id));
+        cache.evict(id);
+
+        assertThat(cache.get(id, () -> elsewhere(() -> prices.ofOnce(id)))).isEqualTo(10 * id);
     }
 }

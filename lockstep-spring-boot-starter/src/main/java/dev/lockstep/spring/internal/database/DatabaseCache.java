@@ -4,6 +4,7 @@ import dev.lockstep.readthrough.Lookup;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.internal.CacheDefinition;
 import dev.lockstep.spring.internal.CacheNames;
+import dev.lockstep.spring.internal.CallPath;
 import dev.lockstep.spring.internal.ValueLoaders;
 import dev.lockstep.spring.internal.eviction.Evictor;
 import dev.lockstep.spring.internal.eviction.TransactionChanges;
@@ -20,8 +21,11 @@ import dev.lockstep.spring.internal.load.NestedCalls;
 import dev.lockstep.spring.internal.load.NestedEntry;
 import dev.lockstep.spring.internal.load.PendingLoad;
 import dev.lockstep.spring.internal.orm.FirstLevelCaches;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -51,12 +55,12 @@ import org.springframework.util.function.SingletonSupplier;
  */
 public final class DatabaseCache implements Cache {
 
-    /** Whether {@code sync = true} applies, and to which kind of method. */
+    /** Whether {@code sync = true} applies, and how long a caller then waits for another load. */
     private enum SyncMode {
         NONE,
         BLOCKING,
-        /** The caller may be an event loop, which must not wait long. */
-        ASYNC
+        /** The caller must not wait long: it may be an event loop, or the running load may be waiting for it. */
+        BRIEF
     }
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseCache.class);
@@ -69,6 +73,9 @@ public final class DatabaseCache implements Cache {
     private final Supplier<KeyResolver> keyResolver;
     /** Opens the {@code ReadThrough} lazily. {@code getOrNull()} returns null if it is not open yet and this thread must not wait. */
     private final CacheOpener opener;
+
+    /** The call paths of this process's blocking {@code sync = true} loads, by namespace and key. */
+    private final Map<List<Object>, CallPath> synchronizedLoads = new ConcurrentHashMap<>();
 
     public DatabaseCache(CacheGroup group, CacheDefinition definition) {
         this.group = group;
@@ -256,15 +263,24 @@ public final class DatabaseCache implements Cache {
             return ordinary.get(key, loader);
         }
         CachedCall call = CachedCall.beginLoading(key, loader);
+        List<Object> entry = List.of(resolved.namespace().name(), resolved.text());
+        CallPath path = null;
         try {
-            ValueWrapper found = find(resolved, call, SyncMode.BLOCKING);
+            CallPath running = synchronizedLoads.isEmpty() ? null : synchronizedLoads.get(entry);
+            boolean mayBeNested = running != null && running.id() != new CallPath().id();
+            ValueWrapper found = find(resolved, call, mayBeNested ? SyncMode.BRIEF : SyncMode.BLOCKING);
             if (found != null) {
                 return unwrapped(found);
             }
+            path = new CallPath();
+            synchronizedLoads.putIfAbsent(entry, path);
             T value = ValueLoaders.call(key, () -> CachedCall.runWithRetries(loader::call));
             completeLoad(call, resolved, value, true);
             return value;
         } finally {
+            if (path != null) {
+                synchronizedLoads.remove(entry, path);
+            }
             call.end();
         }
     }
@@ -289,7 +305,7 @@ public final class DatabaseCache implements Cache {
         }
         CachedCall call = CachedCall.beginLoading(key, loader);
         try {
-            ValueWrapper found = find(resolved, call, SyncMode.ASYNC);
+            ValueWrapper found = find(resolved, call, SyncMode.BRIEF);
             if (found != null) {
                 return CompletableFuture.completedFuture(unwrapped(found));
             }
