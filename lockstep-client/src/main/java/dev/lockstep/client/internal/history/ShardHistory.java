@@ -9,6 +9,8 @@ import java.lang.ref.WeakReference;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -36,6 +38,9 @@ public final class ShardHistory {
     private final HistoryGraph graph;
     /** The primary's recent positions (replication ID and offset) with their times, for reads with bounded staleness. */
     private final PositionSamples samples = new PositionSamples();
+
+    /** The replication IDs of earlier lineages. After a restart, the graph does not lead to them. */
+    private final Set<String> formerReplicationIds = ConcurrentHashMap.newKeySet();
 
     /** Weak, since a session needs no closing. */
     private final Queue<WeakReference<ReadFloor>> registeredFloors = new ConcurrentLinkedQueue<>();
@@ -163,6 +168,12 @@ public final class ShardHistory {
         return ofReplica != null && ofReplica.contains(seen) ? HistoryGraph.Fate.SURVIVED : HistoryGraph.Fate.UNKNOWN;
     }
 
+    /** Whether the position's replication ID is, or once was, in this shard's lineage. A token with any other may be forged. */
+    public boolean knowsHistoryOf(Position position) {
+        return fate(position) != HistoryGraph.Fate.UNKNOWN
+                || formerReplicationIds.stream().anyMatch(id -> graph.fate(position, id) != HistoryGraph.Fate.UNKNOWN);
+    }
+
     public void setTopologyPrimary(@Nullable Node primary) {
         topologyPrimary = primary == null ? null : primary.address();
         Position position = primary == null ? null : primary.position();
@@ -189,6 +200,9 @@ public final class ShardHistory {
             // data.
             graph.learnRenaming(previous, info);
             graph.learn(info);
+            if (before != null) {
+                formerReplicationIds.add(before.replicationId());
+            }
             samples.clear();
             next = new Lineage(info.position(), graph);
             detectingLosses = true;

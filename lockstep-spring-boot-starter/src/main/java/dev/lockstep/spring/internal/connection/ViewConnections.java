@@ -1,6 +1,7 @@
 package dev.lockstep.spring.internal.connection;
 
 import dev.lockstep.client.Exclusive;
+import dev.lockstep.client.RepairPolicy;
 import dev.lockstep.client.View;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.RedisCodec;
@@ -19,6 +20,8 @@ public final class ViewConnections {
     private final Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> sharedByCodec = new ConcurrentHashMap<>();
     private final Map<Duration, ViewConnections> byTimeout = new ConcurrentHashMap<>();
 
+    private volatile @Nullable ViewConnections invalidating;
+
     public ViewConnections(View<String, String> view) {
         this.view = view;
     }
@@ -33,6 +36,16 @@ public final class ViewConnections {
         return existing != null
                 ? existing
                 : byTimeout.computeIfAbsent(timeout, any -> new ViewConnections(view.within(any)));
+    }
+
+    /** The same connections, for writes whose keys are deleted if a failover loses them. */
+    public ViewConnections invalidating() {
+        ViewConnections existing = invalidating;
+        if (existing == null) {
+            existing = new ViewConnections(view.repairing(RepairPolicy.INVALIDATE));
+            invalidating = existing;
+        }
+        return existing;
     }
 
     /** The connection that all callers share. The application may have closed the last one through getNativeConnection(). */
