@@ -64,15 +64,19 @@ final class CacheFeatures implements AutoCloseable {
 
     private final Map<String, String> caveats = new ConcurrentHashMap<>();
 
+    /** @param callTimeout null unless {@code lockstep.timeout} is set */
     CacheFeatures(
-            LockstepCacheProperties properties, Duration callTimeout, @Nullable DatabaseCacheFactory databaseCaches) {
+            LockstepCacheProperties properties,
+            @Nullable Duration callTimeout,
+            @Nullable DatabaseCacheFactory databaseCaches) {
         this.properties = properties;
         this.databaseCaches = databaseCaches;
         nearNames = new CacheNames(properties.nearCache().keySet());
         databaseNames = databaseCaches == null ? new CacheNames(List.of()) : databaseCaches.names();
+        Duration timeout = properties.caching().timeout();
         readTimeout = properties.caching().onFailure() == LockstepCacheProperties.OnFailure.FAIL
                 ? null
-                : Collections.min(List.of(properties.caching().timeout(), callTimeout));
+                : Collections.min(List.of(timeout, Objects.requireNonNullElse(callTimeout, timeout)));
     }
 
     /** Whether any property applies to the managers that the application creates. */
