@@ -39,6 +39,7 @@ import org.springframework.data.redis.cache.RedisCacheConfiguration;
 import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.serializer.RedisSerializer;
 import reactor.core.publisher.Mono;
 import reactor.core.scheduler.Schedulers;
 
@@ -81,9 +82,12 @@ class EmptyingIT {
         }
     }
 
+    /** Waits until the cache reads an entry that it has not put itself, which it does only when no clear is pending. */
     private static void awaitUse(Cache cache) {
-        await().atMost(SOON).until(() -> {
-            cache.put("probe", "new");
+        LockstepCache extended = (LockstepCache) cache;
+        byte[] value = RedisSerializer.java().serialize("new");
+        await().atMost(SOON).ignoreExceptionsMatching(OutageTracker::isOutage).until(() -> {
+            extended.getNativeCache().put(cache.getName(), extended.redisKeyOf("probe"), value, null);
             return cache.get("probe") != null;
         });
         cache.evict("probe");

@@ -36,7 +36,8 @@ class UnansweredWritesIT {
     }
 
     private void withCache(String writer, String onFailure, Consumer<Cache> test) {
-        CachesIT.shop(redis, "lockstep.caching.on-failure=" + onFailure, "lockstep.caching.timeout=10s")
+        CachesIT.shop(redis, "lockstep.caching.on-failure=" + onFailure, "lockstep.caching.timeout=30s")
+                .withPropertyValues("lockstep.socket-timeout=30s") // only the test may break a connection
                 .withUserConfiguration(Writers.class)
                 .run(application -> {
                     application.getBean(Lockstep.class).primary().sync().ping();

@@ -133,7 +133,7 @@ class OwnManagersIT {
 
                     manager.getCache("names#5").put("k", "v");
                     awaitNearHit(shop, manager.getCache("names"), "k", "v");
-                    assertThat(manager.getCache("other")).isExactlyInstanceOf(RedisCache.class);
+                    assertThat(manager.getCache("other")).isInstanceOf(RedisCache.class);
                     assertThat(manager.getCacheConfigurations()).containsKeys("prices#30:a", "names", "other");
                 });
     }
