@@ -32,8 +32,6 @@ import org.springframework.util.unit.DataSize;
 final class FactoryReplacer
         implements BeanFactoryPostProcessor, DestructionAwareBeanPostProcessor, SmartInitializingSingleton {
 
-    private static final Duration NO_TIMEOUT = Duration.ofDays(3650);
-
     private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
     private final IdentityHashMap<Object, LockstepConnectionFactory> replacementByOriginal = new IdentityHashMap<>();
@@ -138,7 +136,7 @@ final class FactoryReplacer
         // primary.
         Lockstep.Builder builder = Lockstep.builder(deployment)
                 .onRollback(properties.onRollback())
-                .timeoutWithoutFailover(commandTimeout(original))
+                .timeoutWithoutFailover(LockstepConnectionFactory.commandTimeout(original))
                 .shareWaitingLimit(clientProperties.shareWaitingLimit());
         Optional.ofNullable(clientProperties.waitForFailover()).ifPresent(builder::waitForFailover);
         Optional.ofNullable(properties.held().calls()).ifPresent(builder::heldCalls);
@@ -161,12 +159,6 @@ final class FactoryReplacer
         // Connect in the background, so that the application starts even if Redis is down.
         return new LockstepConnectionFactory(
                 builder.connectLater(), deployment, views, keyEventSetting, original, noReplicasWait);
-    }
-
-    /** To Lettuce, zero means no limit. */
-    private static Duration commandTimeout(LettuceConnectionFactory original) {
-        Duration timeout = original.getClientConfiguration().getCommandTimeout();
-        return timeout.isZero() || timeout.isNegative() || timeout.compareTo(NO_TIMEOUT) > 0 ? NO_TIMEOUT : timeout;
     }
 
     /** Spring closes only the original bean, so this closes its replacement. */

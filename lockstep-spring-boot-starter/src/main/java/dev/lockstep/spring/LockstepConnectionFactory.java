@@ -61,6 +61,8 @@ import reactor.core.scheduler.Schedulers;
  */
 public class LockstepConnectionFactory extends FactorySettings {
 
+    private static final Duration NO_TIMEOUT = Duration.ofDays(3650);
+
     private static final ThreadLocal<@Nullable Duration> TIMEOUT_OVERRIDE = new ThreadLocal<>();
 
     private final Lockstep lockstep;
@@ -123,6 +125,12 @@ public class LockstepConnectionFactory extends FactorySettings {
         this.detectedClusterFactory = new LazyClusterFactory(deployment, original);
         this.byteArrayProvider = new Provider(ByteArrayCodec.INSTANCE);
         this.tokenMatcher = new TokenPartMatcher(this);
+    }
+
+    /** Spring's timeout, for which zero means no limit. */
+    static Duration commandTimeout(LettuceConnectionFactory original) {
+        Duration timeout = original.getClientConfiguration().getCommandTimeout();
+        return timeout.isZero() || timeout.isNegative() || timeout.compareTo(NO_TIMEOUT) > 0 ? NO_TIMEOUT : timeout;
     }
 
     /** The client behind all connections of this factory. Use it directly to choose another read routing, session or write durability. */
@@ -355,6 +363,11 @@ public class LockstepConnectionFactory extends FactorySettings {
         @Override
         public Deployment deployment() {
             return deployment;
+        }
+
+        @Override
+        public Duration configuredTimeout() {
+            return deployment.isTimeoutSet() ? deployment.timeout() : commandTimeout(original);
         }
 
         @Override

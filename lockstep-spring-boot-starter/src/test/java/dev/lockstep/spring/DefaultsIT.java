@@ -159,8 +159,7 @@ class DefaultsIT {
                 try {
                     container.start();
 
-                    assertThat(primary.command("PUBLISH", "news", "started"))
-                            .isEqualTo(1L);
+                    assertThat(primary.command("PUBLISH", "news", "started")).isEqualTo(1L);
                 } finally {
                     container.destroy();
                 }

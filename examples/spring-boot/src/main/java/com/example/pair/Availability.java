@@ -1,11 +1,9 @@
 package com.example.pair;
 
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Compares the applications under each fault, on new servers each time, and prints Markdown. Exits with 3 if Lockstep is worse than
@@ -18,9 +16,8 @@ public final class Availability {
               TOPOLOGY      sentinel or cluster; by default both
               FAULT         primary-killed, primary-frozen, replica-killed, rolling-restart, redis-down or
                             database-down; by default all
-              --timeout=2s  this timeout, in seconds, for Lettuce and Lockstep, instead of one that outlasts a failover
               --verbose     list each failed or slow request on stderr
-              -DNAME=VALUE  a further Spring property of all applications""";
+              -DNAME=VALUE  a further Spring property of all applications, such as spring.data.redis.timeout=500ms""";
 
     private Availability() {}
 
@@ -29,12 +26,9 @@ public final class Availability {
         List<Topology> topologies = take(remaining, Topology.values());
         List<Fault> faults = take(remaining, Fault.values());
         boolean verbose = remaining.remove("--verbose");
-        Duration timeout = null;
         List<String> properties = new ArrayList<>();
         for (String argument : remaining) {
-            if (argument.matches("--timeout=[1-9]\\d{0,2}s")) {
-                timeout = Duration.ofSeconds(Long.parseLong(argument.replaceAll("\\D", "")));
-            } else if (argument.matches("-D.+=.*")) {
+            if (argument.matches("-D.+=.*")) {
                 properties.add(argument.substring(2));
             } else {
                 System.err.println("Unknown argument '" + argument + "'.\n" + USAGE);
@@ -44,7 +38,7 @@ public final class Availability {
         int worse = 0;
         for (Topology topology : topologies) {
             for (Fault fault : faults) {
-                AvailabilityTable table = measure(topology, fault, timeout, properties);
+                AvailabilityTable table = measure(topology, fault, properties);
                 System.out.println(table.markdown());
                 if (verbose) {
                     System.err.print(table.details());
@@ -55,17 +49,15 @@ public final class Availability {
                 }
             }
         }
-        System.out.println(
-                "**Rows in which Lockstep with the guide's settings is worse than Lettuce: " + worse + ".**");
+        System.out.println("**Rows in which Lockstep is worse than Lettuce: " + worse + ".**");
         System.exit(worse == 0 ? 0 : 3);
     }
 
-    private static AvailabilityTable measure(
-            Topology topology, Fault fault, @Nullable Duration timeout, List<String> properties) {
+    private static AvailabilityTable measure(Topology topology, Fault fault, List<String> properties) {
         String scenario = topology.title + ", " + id(fault).replace('-', ' ');
         System.err.println(scenario + " ...");
         try (Testbed testbed = new Testbed(topology)) {
-            testbed.start(variant -> Stream.concat(variant.properties(topology, timeout).stream(), properties.stream())
+            testbed.start(variant -> Stream.concat(variant.properties().stream(), properties.stream())
                     .toList());
             return new AvailabilityTable(
                     scenario, fault, testbed.loadDuring(() -> fault.inject(testbed.redis(), testbed.postgres())));

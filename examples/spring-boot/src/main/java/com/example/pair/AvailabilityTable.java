@@ -20,11 +20,13 @@ record AvailabilityTable(String scenario, Fault fault, List<Response> responses)
     /** A pool tries to reconnect this seldom, and the applications' pools are not in phase. */
     private static final int RECONNECT_TOLERANCE_SECONDS = 5;
 
-    /** The kinds of which Lockstep with the guide's settings has more than Lettuce. One second's requests count as scatter. */
+    /** The kinds of which a variant with Lockstep has more than Lettuce. One second's requests count as scatter. */
     List<RequestKind> worseKinds() {
         return Stream.of(RequestKind.values())
                 .filter(kind -> kind != APART)
-                .filter(kind -> failedOrSlow(Variant.GUIDE, inRow(kind)).size() > baseline(kind) + tolerance(kind))
+                .filter(kind -> Stream.of(Variant.DEFAULTS, Variant.DATABASE_CACHE)
+                        .anyMatch(variant ->
+                                failedOrSlow(variant, inRow(kind)).size() > baseline(kind) + tolerance(kind)))
                 .toList();
     }
 
@@ -60,7 +62,7 @@ record AvailabilityTable(String scenario, Fault fault, List<Response> responses)
         List<RequestKind> worse = worseKinds();
         for (RequestKind kind : RequestKind.values()) {
             long sent = responses.stream()
-                    .filter(response -> response.kind() == kind && response.variant() == Variant.GUIDE)
+                    .filter(response -> response.kind() == kind && response.variant() == Variant.DEFAULTS)
                     .count();
             if (sent > 0) {
                 String title =

@@ -10,17 +10,13 @@ import java.util.stream.Stream;
 
 /** The deployments, with Redis' default timeouts. */
 enum Topology {
-    SENTINEL("Sentinel", Duration.ofSeconds(42)),
-    CLUSTER("Cluster", Duration.ofMillis(34_500));
+    SENTINEL("Sentinel"),
+    CLUSTER("Cluster");
 
     final String title;
 
-    /** The timeout that {@code lockstep.wait-for-failover} results in. */
-    final Duration failoverTimeout;
-
-    Topology(String title, Duration failoverTimeout) {
+    Topology(String title) {
         this.title = title;
-        this.failoverTimeout = failoverTimeout;
     }
 
     LocalDeployment start() {

@@ -130,7 +130,8 @@ class SoakIT {
         startCommand("backup", "--log", "--from", uri(source, "backup"), "--dir", "backup");
 
         List<String> properties = new ArrayList<>(Topology.SENTINEL.properties(source));
-        properties.addAll(Variant.GUIDE.properties(Topology.SENTINEL, Duration.ofSeconds(15)));
+        properties.addAll(Variant.DATABASE_CACHE.properties());
+        properties.add("lockstep.timeout=15s");
         properties.addAll(List.of(
                 "spring.datasource.url=" + postgres.url("postgres"),
                 "spring.data.redis.username=shop",
@@ -140,7 +141,7 @@ class SoakIT {
                 "server.tomcat.processor-cache=0", // this pool would grow with each new peak of requests
                 "server.tomcat.threads.max=16",
                 "server.tomcat.threads.min-spare=16"));
-        shop = new ShopProcess(Variant.GUIDE, properties, System.getProperty("java.class.path"));
+        shop = new ShopProcess(Variant.DATABASE_CACHE, properties, System.getProperty("java.class.path"));
         processes.add(shop);
         pids.put("shop", shop.pid());
         shop.prepare();

@@ -53,9 +53,6 @@ final class CacheFeatures implements AutoCloseable {
 
     private final @Nullable DatabaseCacheFactory databaseCaches;
 
-    /** How long a read waits for Redis before it counts as a miss; null if calls fail in an outage instead. */
-    private final @Nullable Duration readTimeout;
-
     private final Map<LockstepConnectionFactory, FactoryState> stateByFactory = new ConcurrentHashMap<>();
     private final Map<NearKey, NearValues> nearCaches = new ConcurrentHashMap<>();
     private final Map<String, String> limitations = new ConcurrentSkipListMap<>();
@@ -64,15 +61,11 @@ final class CacheFeatures implements AutoCloseable {
 
     private final Map<String, String> caveats = new ConcurrentHashMap<>();
 
-    CacheFeatures(
-            LockstepCacheProperties properties, Duration callTimeout, @Nullable DatabaseCacheFactory databaseCaches) {
+    CacheFeatures(LockstepCacheProperties properties, @Nullable DatabaseCacheFactory databaseCaches) {
         this.properties = properties;
         this.databaseCaches = databaseCaches;
         nearNames = new CacheNames(properties.nearCache().keySet());
         databaseNames = databaseCaches == null ? new CacheNames(List.of()) : databaseCaches.names();
-        readTimeout = properties.caching().onFailure() == LockstepCacheProperties.OnFailure.FAIL
-                ? null
-                : Collections.min(List.of(properties.caching().timeout(), callTimeout));
     }
 
     /** Whether any property applies to the managers that the application creates. */
@@ -97,6 +90,8 @@ final class CacheFeatures implements AutoCloseable {
                                     + " 'Lockstep configuration' in the startup log"
                             : "Use a LettuceConnectionFactory that is declared as a Spring bean"));
         }
+        Duration readTimeout = readTimeout(factory);
+        View<String, String> primary = factory.lockstep().primary();
         FactoryState state = stateByFactory.computeIfAbsent(
                 factory,
                 any -> new FactoryState(
@@ -104,7 +99,7 @@ final class CacheFeatures implements AutoCloseable {
                                 factory, readTimeout, properties.caching().deferEvictions()),
                         new SharedLoads(new LoadClaims(
                                 factory.lockstep(),
-                                withReadTimeout(factory.lockstep().primary()),
+                                readTimeout == null ? primary : primary.within(readTimeout),
                                 UUID.randomUUID(),
                                 System::nanoTime))));
         return new LockstepCache.Context(
@@ -118,8 +113,12 @@ final class CacheFeatures implements AutoCloseable {
                 new CacheNames(properties.caching().clearWholeDatabase()));
     }
 
-    private View<?, ?> withReadTimeout(View<?, ?> view) {
-        return readTimeout == null ? view : view.within(readTimeout);
+    /** How long a read waits before it counts as a miss; null if outages are not tolerated, so that calls fail. */
+    private @Nullable Duration readTimeout(LockstepConnectionFactory factory) {
+        return properties.caching().onFailure() == LockstepCacheProperties.OnFailure.FAIL
+                ? null
+                : Collections.min(List.of(
+                        properties.caching().timeout(), factory.internals().configuredTimeout()));
     }
 
     Cache databaseCache(String pattern, CacheDefinition definition) {

@@ -1,7 +1,6 @@
 package dev.lockstep.spring.cache;
 
 import dev.lockstep.client.Lockstep;
-import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.internal.AnnotatedNames;
 import dev.lockstep.spring.internal.AutoConfiguredBeans;
 import dev.lockstep.spring.internal.CacheDefinition;
@@ -82,7 +81,6 @@ final class CacheManagerPostProcessor
                     null,
                     new CacheFeatures(
                             beans.getBean(LockstepCacheProperties.class),
-                            beans.getBean(LockstepProperties.class).timeout(),
                             beans.getBeanProvider(DatabaseCacheFactory.class).getIfAvailable()));
         }
         return Objects.requireNonNull(features.get());

@@ -63,7 +63,8 @@ class Writers {
 
     private static RedisCacheManager managerOf(InvocationHandler writer) {
         Class<?>[] types = {RedisCacheWriter.class};
-        return RedisCacheManager.builder((RedisCacheWriter) Proxy.newProxyInstance(Writers.class.getClassLoader(), types, writer))
+        return RedisCacheManager.builder(
+                        (RedisCacheWriter) Proxy.newProxyInstance(Writers.class.getClassLoader(), types, writer))
                 .build();
     }
 

@@ -75,7 +75,9 @@ public final class StreamCallbacks {
         private void divertIfBlocked(Runnable delivery, AtomicBoolean taken) {
             while (!taken.get()) {
                 Thread current = busy;
-                if (current != null && current.getState() != Thread.State.RUNNABLE && taken.compareAndSet(false, true)) {
+                if (current != null
+                        && current.getState() != Thread.State.RUNNABLE
+                        && taken.compareAndSet(false, true)) {
                     Schedulers.boundedElastic().schedule(delivery);
                     return;
                 }

@@ -5,12 +5,16 @@ import dev.lockstep.client.View;
 import dev.lockstep.spring.internal.connection.InitialConnection;
 import dev.lockstep.spring.internal.connection.ViewConnections;
 import dev.lockstep.topology.Deployment;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 
 /** What the starter's other packages need from a {@code LockstepConnectionFactory}. */
 public interface FactoryInternals {
 
     Deployment deployment();
+
+    /** The timeout of calls before it is raised for a failover. */
+    Duration configuredTimeout();
 
     /** The view of the primaries, with any timeout that {@code LockstepConnectionFactory.within} has set for this thread. */
     View<String, String> primary();
