@@ -23,11 +23,8 @@ public final class FirstSteps {
 
     static void run(String uri, PrintStream out) {
         // [readme]
-        // uri: redis-sentinel://127.0.0.1:26379?holdWhenIsolated=yes#mymaster
-        try (Lockstep cache = Lockstep.builder(uri)
-                .waitForFailover(true) // calls wait as long as a failover takes
-                .maxWaitingThreads(50) // but a dead shard cannot take all your threads
-                .connect()) {
+        // uri: redis-sentinel://127.0.0.1:26379#mymaster
+        try (Lockstep cache = Lockstep.connect(uri)) {
             cache.primary().sync().set("foo", "bar");
             out.println(cache.replica().sync().get("foo")); // always bar, never an older value
         }

@@ -27,7 +27,7 @@ class FirstStepsIT {
         ByteArrayOutputStream printed = new ByteArrayOutputStream();
 
         PrintStream out = new PrintStream(printed, true, StandardCharsets.UTF_8);
-        FirstSteps.run(deployment.uri().replace("#", "?holdWhenIsolated=yes#"), out);
+        FirstSteps.run(deployment.uri(), out);
         // The second example is another client, whose session has not seen the write.
         await().until(() ->
                 deployment.replicas().stream().allMatch(replica -> "bar".equals(replica.command("GET", "foo"))));

@@ -43,7 +43,7 @@ class GeneratedPagesTest {
                 .map(property -> "| `" + property.group(1))
                 .toList();
 
-        assertThat(names).contains("| `lockstep.defaults", "| `lockstep.follow.bound");
+        assertThat(names).contains("| `lockstep.timeout", "| `lockstep.follow.bound");
         assertThat(new PropertiesPage(SOURCES).render()).contains(names);
     }
 

@@ -41,8 +41,8 @@ final class PropertiesPage {
 
                 All `lockstep.*` properties of the starter. This page is generated from their Javadoc by `.ci/reference`.
 
-                Most applications set only [`lockstep.defaults=2`](../guides/spring.md), which replaces some of the defaults below, and
-                [`follow=auto`](../guides/database-cache.md) for their caches. `NAME` is the name of a cache, or [a pattern](spring.md#caches),
+                Most applications set none, or only [`follow=auto`](../guides/database-cache.md) for their caches.
+                `NAME` is the name of a cache, or [a pattern](spring.md#caches),
                 unless the row says otherwise.
                 Give times a unit, because Spring Boot reads `15` as milliseconds.
                 """

@@ -79,6 +79,8 @@ class RedissonTest {
                     "spring.data.redis.password=s3cret@",
                     "spring.data.redis.database=2");
     private final ApplicationContextRunner replaced = unchanged.withPropertyValues(PROPERTY);
+    private final ApplicationContextRunner kept =
+            unchanged.withPropertyValues("lockstep.replace-redisson-factory=false");
 
     @AfterAll
     static void stop() {
@@ -86,34 +88,23 @@ class RedissonTest {
     }
 
     @Test
-    void withoutThePropertyTheWarningNamesIt(CapturedOutput log) {
+    void theFactoryIsReplacedUnlessThePropertyForbidsIt(CapturedOutput log) {
         unchanged.run(application -> {
-            assertThat(application.getBean(RedisConnectionFactory.class)).isInstanceOf(RedissonConnectionFactory.class);
-            assertThat(log).contains(PROPERTY).doesNotContain("client-type");
-        });
-    }
-
-    @Test
-    void thePresetReplacesTheFactoryUnlessThePropertyForbidsIt(CapturedOutput log) {
-        unchanged.withPropertyValues("lockstep.defaults=2").run(application -> {
             sharesData(application);
-            assertThat(log).contains(PROPERTY, "replaced by");
+            assertThat(log).contains("replaced by");
         });
-        unchanged
-                .withPropertyValues("lockstep.defaults=2", "lockstep.replace-redisson-factory=false")
-                .run(application -> assertThat(application.getBean(RedisConnectionFactory.class))
-                        .isInstanceOf(RedissonConnectionFactory.class));
+        kept.run(application -> assertThat(application.getBean(RedisConnectionFactory.class))
+                .isInstanceOf(RedissonConnectionFactory.class));
     }
 
     @Test
-    void thePresetKeepsAFactoryThatCannotBeReplaced(CapturedOutput log) {
+    void byDefaultAFactoryThatCannotBeReplacedIsKept(CapturedOutput log) {
         Config config = new Config();
         config.useSingleServer()
                 .setAddress("redis://127.0.0.1:" + server.primary().port())
                 .setPassword("s3cret@")
                 .setCommandMapper(name -> name);
         unchanged
-                .withPropertyValues("lockstep.defaults=2")
                 .withBean(
                         RedissonClient.class,
                         () -> Redisson.create(config),
@@ -137,7 +128,7 @@ class RedissonTest {
 
     @Test
     void aWriteOutlastsALackOfReplicasAsWithRedisson() {
-        for (ApplicationContextRunner runner : List.of(unchanged, replaced)) {
+        for (ApplicationContextRunner runner : List.of(kept, replaced)) {
             runner.run(application -> {
                 StringRedisTemplate template = application.getBean(StringRedisTemplate.class);
                 template.delete("orders");

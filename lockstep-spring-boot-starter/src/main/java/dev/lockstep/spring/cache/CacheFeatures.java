@@ -90,16 +90,14 @@ final class CacheFeatures implements AutoCloseable {
                                     + " 'Lockstep configuration' in the startup log"
                             : "Use a LettuceConnectionFactory that is declared as a Spring bean"));
         }
-        Duration readTimeout = readTimeout(factory);
-        View<String, String> primary = factory.lockstep().primary();
         FactoryState state = stateByFactory.computeIfAbsent(
                 factory,
                 any -> new FactoryState(
                         new OutageTracker(
-                                factory, readTimeout, properties.caching().deferEvictions()),
+                                factory, readTimeout(factory), properties.caching().deferEvictions()),
                         new SharedLoads(new LoadClaims(
                                 factory.lockstep(),
-                                readTimeout == null ? primary : primary.within(readTimeout),
+                                withReadTimeout(factory.lockstep().primary(), factory),
                                 UUID.randomUUID(),
                                 System::nanoTime))));
         return new LockstepCache.Context(
@@ -111,6 +109,11 @@ final class CacheFeatures implements AutoCloseable {
                 state.loads(),
                 new EntryWrites(factory),
                 new CacheNames(properties.caching().clearWholeDatabase()));
+    }
+
+    private View<?, ?> withReadTimeout(View<?, ?> view, LockstepConnectionFactory factory) {
+        Duration timeout = readTimeout(factory);
+        return timeout == null ? view : view.within(timeout);
     }
 
     /** How long a read waits before it counts as a miss; null if outages are not tolerated, so that calls fail. */
@@ -133,7 +136,7 @@ final class CacheFeatures implements AutoCloseable {
         return nearCaches.computeIfAbsent(
                 new NearKey(manager, factory, pattern),
                 any -> new NearValues(
-                        withReadTimeout(factory.lockstep().session()),
+                        withReadTimeout(factory.lockstep().session(), factory),
                         Objects.requireNonNull(properties.nearCache().get(pattern))
                                 .spec()));
     }
