@@ -61,6 +61,9 @@ import reactor.core.scheduler.Schedulers;
  */
 public class LockstepConnectionFactory extends FactorySettings {
 
+    /** Half of the time that Kubernetes gives a pod to stop. */
+    private static final Duration MAX_STOP_WAIT = Duration.ofSeconds(15);
+
     private static final Duration NO_TIMEOUT = Duration.ofDays(3650);
 
     private static final ThreadLocal<@Nullable Duration> TIMEOUT_OVERRIDE = new ThreadLocal<>();
@@ -344,7 +347,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     @Override
     public void stop() {
         CompletableFuture.allOf(backgroundWork.get())
-                .orTimeout(deployment.timeout().toNanos(), TimeUnit.NANOSECONDS)
+                .orTimeout(Math.min(deployment.timeout().toNanos(), MAX_STOP_WAIT.toNanos()), TimeUnit.NANOSECONDS)
                 .exceptionally(failure -> null) // the work reports its own failure
                 .join();
         super.stop();

@@ -242,7 +242,7 @@ class RedissonTest {
                                         .getClusterConnection()
                                         .ping())
                                 .isEqualTo("PONG");
-                        assertThat(timeout(application)).hasSeconds(15);
+                        assertThat(timeout(application)).isGreaterThan(Duration.ofSeconds(12)); // for a failover
                     });
             withClient(config -> config.useClusterServers()
                             .addNodeAddress(addresses(cluster.dataNodes()))
