@@ -27,7 +27,7 @@ public final class HeldCallQueue {
 
     /** What {@link #submit} has done with a call. */
     public sealed interface Outcome {
-        /** The call went to its destination, or is queued. */
+        /** The call needs no queueing, or is queued. */
         enum Accepted implements Outcome {
             PASSED,
             HELD
@@ -56,7 +56,7 @@ public final class HeldCallQueue {
     public Outcome submit(Call call) {
         while (true) {
             Entrance current = entrance.get();
-            if (current instanceof Open open && open.destination.test(call)) {
+            if ((current instanceof Open open && open.destination.test(call)) || call.isDone()) {
                 return Outcome.Accepted.PASSED;
             }
             String rejection = limits.rejectionReason(call.request.length());
