@@ -113,8 +113,11 @@ public final class HeldCallQueue {
     /** Puts calls that had been sent back at the head. They were accepted earlier, so the limits do not apply. */
     public void addFirst(List<Call> calls) {
         for (int i = calls.size() - 1; i >= 0; i--) {
-            queue.addFirst(calls.get(i));
-            onAdded(calls.get(i));
+            Call call = calls.get(i);
+            if (!call.isDone()) { // otherwise it would count against the limits until another call ends
+                queue.addFirst(call);
+                onAdded(call);
+            }
         }
     }
 
