@@ -61,6 +61,11 @@ import reactor.core.scheduler.Schedulers;
  */
 public class LockstepConnectionFactory extends FactorySettings {
 
+    /** Half of the time that Kubernetes gives a pod to stop. */
+    private static final Duration MAX_STOP_WAIT = Duration.ofSeconds(15);
+
+    private static final Duration NO_TIMEOUT = Duration.ofDays(3650);
+
     private static final ThreadLocal<@Nullable Duration> TIMEOUT_OVERRIDE = new ThreadLocal<>();
 
     private final Lockstep lockstep;
@@ -123,6 +128,12 @@ public class LockstepConnectionFactory extends FactorySettings {
         this.detectedClusterFactory = new LazyClusterFactory(deployment, original);
         this.byteArrayProvider = new Provider(ByteArrayCodec.INSTANCE);
         this.tokenMatcher = new TokenPartMatcher(this);
+    }
+
+    /** Spring's timeout, for which zero means no limit. */
+    static Duration commandTimeout(LettuceConnectionFactory original) {
+        Duration timeout = original.getClientConfiguration().getCommandTimeout();
+        return timeout.isZero() || timeout.isNegative() || timeout.compareTo(NO_TIMEOUT) > 0 ? NO_TIMEOUT : timeout;
     }
 
     /** The client behind all connections of this factory. Use it directly to choose another read routing, session or write durability. */
@@ -336,7 +347,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     @Override
     public void stop() {
         CompletableFuture.allOf(backgroundWork.get())
-                .orTimeout(deployment.timeout().toNanos(), TimeUnit.NANOSECONDS)
+                .orTimeout(Math.min(deployment.timeout().toNanos(), MAX_STOP_WAIT.toNanos()), TimeUnit.NANOSECONDS)
                 .exceptionally(failure -> null) // the work reports its own failure
                 .join();
         super.stop();
@@ -355,6 +366,11 @@ public class LockstepConnectionFactory extends FactorySettings {
         @Override
         public Deployment deployment() {
             return deployment;
+        }
+
+        @Override
+        public Duration configuredTimeout() {
+            return deployment.isTimeoutSet() ? deployment.timeout() : commandTimeout(original);
         }
 
         @Override

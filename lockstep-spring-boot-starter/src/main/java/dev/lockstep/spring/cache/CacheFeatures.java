@@ -53,9 +53,6 @@ final class CacheFeatures implements AutoCloseable {
 
     private final @Nullable DatabaseCacheFactory databaseCaches;
 
-    /** How long a read waits for Redis before it counts as a miss; null if calls fail in an outage instead. */
-    private final @Nullable Duration readTimeout;
-
     private final Map<LockstepConnectionFactory, FactoryState> stateByFactory = new ConcurrentHashMap<>();
     private final Map<NearKey, NearValues> nearCaches = new ConcurrentHashMap<>();
     private final Map<String, String> limitations = new ConcurrentSkipListMap<>();
@@ -64,19 +61,11 @@ final class CacheFeatures implements AutoCloseable {
 
     private final Map<String, String> caveats = new ConcurrentHashMap<>();
 
-    /** @param callTimeout null unless {@code lockstep.timeout} is set */
-    CacheFeatures(
-            LockstepCacheProperties properties,
-            @Nullable Duration callTimeout,
-            @Nullable DatabaseCacheFactory databaseCaches) {
+    CacheFeatures(LockstepCacheProperties properties, @Nullable DatabaseCacheFactory databaseCaches) {
         this.properties = properties;
         this.databaseCaches = databaseCaches;
         nearNames = new CacheNames(properties.nearCache().keySet());
         databaseNames = databaseCaches == null ? new CacheNames(List.of()) : databaseCaches.names();
-        Duration timeout = properties.caching().timeout();
-        readTimeout = properties.caching().onFailure() == LockstepCacheProperties.OnFailure.FAIL
-                ? null
-                : Collections.min(List.of(timeout, Objects.requireNonNullElse(callTimeout, timeout)));
     }
 
     /** Whether any property applies to the managers that the application creates. */
@@ -105,10 +94,10 @@ final class CacheFeatures implements AutoCloseable {
                 factory,
                 any -> new FactoryState(
                         new OutageTracker(
-                                factory, readTimeout, properties.caching().deferEvictions()),
+                                factory, readTimeout(factory), properties.caching().deferEvictions()),
                         new SharedLoads(new LoadClaims(
                                 factory.lockstep(),
-                                withReadTimeout(factory.lockstep().primary()),
+                                withReadTimeout(factory.lockstep().primary(), factory),
                                 UUID.randomUUID(),
                                 System::nanoTime))));
         return new LockstepCache.Context(
@@ -122,8 +111,17 @@ final class CacheFeatures implements AutoCloseable {
                 new CacheNames(properties.caching().clearWholeDatabase()));
     }
 
-    private View<?, ?> withReadTimeout(View<?, ?> view) {
-        return readTimeout == null ? view : view.within(readTimeout);
+    private View<?, ?> withReadTimeout(View<?, ?> view, LockstepConnectionFactory factory) {
+        Duration timeout = readTimeout(factory);
+        return timeout == null ? view : view.within(timeout);
+    }
+
+    /** How long a read waits before it counts as a miss; null if outages are not tolerated, so that calls fail. */
+    private @Nullable Duration readTimeout(LockstepConnectionFactory factory) {
+        return properties.caching().onFailure() == LockstepCacheProperties.OnFailure.FAIL
+                ? null
+                : Collections.min(List.of(
+                        properties.caching().timeout(), factory.internals().configuredTimeout()));
     }
 
     Cache databaseCache(String pattern, CacheDefinition definition) {
@@ -138,7 +136,7 @@ final class CacheFeatures implements AutoCloseable {
         return nearCaches.computeIfAbsent(
                 new NearKey(manager, factory, pattern),
                 any -> new NearValues(
-                        withReadTimeout(factory.lockstep().session()),
+                        withReadTimeout(factory.lockstep().session(), factory),
                         Objects.requireNonNull(properties.nearCache().get(pattern))
                                 .spec()));
     }

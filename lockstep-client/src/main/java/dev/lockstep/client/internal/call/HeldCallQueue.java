@@ -27,7 +27,7 @@ public final class HeldCallQueue {
 
     /** What {@link #submit} has done with a call. */
     public sealed interface Outcome {
-        /** The call went to its destination, or is queued. */
+        /** The call needs no queueing, or is queued. */
         enum Accepted implements Outcome {
             PASSED,
             HELD
@@ -56,7 +56,7 @@ public final class HeldCallQueue {
     public Outcome submit(Call call) {
         while (true) {
             Entrance current = entrance.get();
-            if (current instanceof Open open && open.destination.test(call)) {
+            if ((current instanceof Open open && open.destination.test(call)) || call.isDone()) {
                 return Outcome.Accepted.PASSED;
             }
             String rejection = limits.rejectionReason(call.request.length());
@@ -113,8 +113,11 @@ public final class HeldCallQueue {
     /** Puts calls that had been sent back at the head. They were accepted earlier, so the limits do not apply. */
     public void addFirst(List<Call> calls) {
         for (int i = calls.size() - 1; i >= 0; i--) {
-            queue.addFirst(calls.get(i));
-            onAdded(calls.get(i));
+            Call call = calls.get(i);
+            if (!call.isDone()) { // otherwise it would count against the limits until another call ends
+                queue.addFirst(call);
+                onAdded(call);
+            }
         }
     }
 
