@@ -1,5 +1,6 @@
 package dev.lockstep.client;
 
+import dev.lockstep.topology.internal.IsolationAdvice;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.PubSubConnections;
 import dev.lockstep.client.internal.route.PreferenceCheck;
@@ -211,10 +212,8 @@ final class ClientRuntime {
                     deployment.primaryName(),
                     isolation,
                     deployment.holdWhenIsolated()
-                            ? "Calls are held until the primary is confirmed"
-                            : "Meanwhile, reads may be stale and writes may be lost. To hold calls"
-                                    + " instead, set lockstep.hold-when-isolated=true with Spring Boot, or holdWhenIsolated=yes in"
-                                    + " the URI");
+? "Calls are held until the primary is confirmed. " + IsolationAdvice.WAY_OUT
+: "Meanwhile, reads may be stale and writes may be lost");
         } else if (isolation == null && isolationLogged) {
             log.info("Shard {} has a confirmed primary again", deployment.primaryName());
         }

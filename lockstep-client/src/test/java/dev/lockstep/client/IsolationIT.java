@@ -36,17 +36,17 @@ class IsolationIT {
         await().atMost(BOUND).during(Duration.ofSeconds(1)).until(() -> near.current(key) == null);
     }
 
-    private static Lockstep holding(LocalDeployment redis) {
+    private static Lockstep optedOut(LocalDeployment redis) {
         return Lockstep.connect(
-                redis.uri().replace("#", (redis.uri().contains("?") ? "&" : "?") + "holdWhenIsolated=yes#"));
+                redis.uri().replace("#", (redis.uri().contains("?") ? "&" : "?") + "holdWhenIsolated=no#"));
     }
 
     @Test
     void aClientWarnsOfAReplacedPrimaryOrHoldsItsCallsForTheNewOne() {
         try (LocalDeployment redis = LocalRedis.sentinel().links(true).start();
                 LogLines log = new LogLines("dev.lockstep");
-                Lockstep warning = Lockstep.connect(redis.uri());
-                Lockstep holding = holding(redis);
+                Lockstep warning = optedOut(redis);
+                Lockstep holding = Lockstep.connect(redis.uri());
                 var exclusive = holding.exclusive()) {
             LocalServer old = redis.primary();
             holding.primary().writing(Durability.allReplicas()).sync().set("price", "100");
@@ -70,7 +70,7 @@ class IsolationIT {
                             .sync()
                             .get("price"))
                     .isInstanceOf(NoPrimaryException.class)
-                    .hasMessageContaining("holdWhenIsolated");
+                    .hasMessageContainingAll("SENTINEL RESET", "holdWhenIsolated=no");
             assertThatThrownBy(() -> exclusive.sync().incr("orders")).isInstanceOf(NotSentException.class);
 
             await().atMost(BOUND)
@@ -90,7 +90,7 @@ class IsolationIT {
     @Test
     void deadSentinelsAloneOrDeadReplicasAloneStopNothing() {
         try (LocalDeployment redis = LocalRedis.sentinel().start();
-                Lockstep cache = holding(redis)) {
+                Lockstep cache = Lockstep.connect(redis.uri())) {
             List<LocalServer> replicas = redis.replicas();
             redis.sentinels().forEach(LocalServer::kill);
             var durable = cache.primary().writing(Durability.replicas(1)).sync();
@@ -108,7 +108,38 @@ class IsolationIT {
     }
 
     @Test
-    void aNearCacheRenewsNoLeaseAtAPrimaryThatIsCutOffFromItsCluster() {
+void aClientThatReachesOneSentinelOutlivesAReplica() {
+    try (LocalDeployment redis = LocalRedis.sentinel().links(true).start();
+            Lockstep cache = Lockstep.connect(redis.uri())) {
+        redis.sentinels().stream().skip(1).map(redis::clientLink).forEach(Link::cut);
+        redis.replicas().get(0).kill();
+
+        awaitNoIsolation(cache);
+    }
+}
+
+@Test
+void aReplicaThatNoSentinelWouldPromoteDoesNotCount() {
+    try (LocalDeployment redis = LocalRedis.sentinel().downAfter(Duration.ofMillis(500)).start()) {
+        redis.replicas().get(0).kill();
+        await().atMost(BOUND).until(() -> redis.sentinels().stream().allMatch(sentinel ->
+                String.valueOf(sentinel.command("SENTINEL", "REPLICAS", "mymaster")).matches("(?s).*s-down-time, ([89]|\\d\\d)\\d{3}.*")));
+        try (Lockstep cache = Lockstep.connect(redis.uri())) {
+            redis.sentinels().forEach(LocalServer::kill);
+
+            awaitNoIsolation(cache);
+        }
+    }
+}
+
+/** For longer than it takes to notice an isolation. */
+private static void awaitNoIsolation(Lockstep cache) {
+    await().atMost(Duration.ofSeconds(40)).during(Duration.ofSeconds(15))
+            .until(() -> cache.isolation() == null && cache.primary().sync().incr("n") > 0);
+}
+
+@Test
+void aNearCacheRenewsNoLeaseAtAPrimaryThatIsCutOffFromItsCluster() {
         try (LocalDeployment redis = LocalRedis.cluster().replicas(0).start();
                 Lockstep cache = Lockstep.connect(redis.uri())) {
             LocalServer owner = redis.primary(KeySlot.of(new byte[] {'b'}));

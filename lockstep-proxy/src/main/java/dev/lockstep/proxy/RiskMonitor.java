@@ -1,5 +1,6 @@
 package dev.lockstep.proxy;
 
+import dev.lockstep.topology.internal.IsolationAdvice;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SentinelView;
@@ -139,9 +140,7 @@ final class RiskMonitor {
                 + " appears to be isolated and may have been replaced: neither a majority of the sentinels nor the"
                 + " full set of replicas can confirm its role. Check the network and the sentinels"
                 + (watcher.deployment().holdWhenIsolated()
-                        ? ""
-                        : ". Writes to this primary may be lost; to make clients wait until its role is confirmed,"
-                                + " add holdWhenIsolated=yes to the Redis URI");
+? ". " + IsolationAdvice.WAY_OUT : ". Writes to this primary may be lost");
     }
 
     private void report(ProxyRisk risk, @Nullable String warning) {

@@ -115,7 +115,8 @@ class RisksIT {
             assertThat(proxy.risks()).contains(ProxyRisk.SENTINELS);
 
             replicas.forEach(LocalServer::kill);
-            log.await("appears to be isolated", "holdWhenIsolated=yes");
+            log.await("appears to be isolated", "SENTINEL RESET", "holdWhenIsolated=no");
+until(() -> proxy.status().primary() == null);
             until(() -> proxy.risks().equals(Set.of(ProxyRisk.SENTINELS, ProxyRisk.ISOLATION)));
         }
     }

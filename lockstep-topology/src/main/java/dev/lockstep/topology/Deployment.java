@@ -237,7 +237,7 @@ public final class Deployment {
 
     /**
      * Whether a client makes its calls wait while its primary is {@linkplain TopologyWatcher#isolatedPrimary isolated}, that is, may have
-     * been replaced behind a network partition; default false.
+     * been replaced behind a network partition; default true.
      */
     public boolean holdWhenIsolated() {
         return settings.holdWhenIsolated;
@@ -326,7 +326,7 @@ public final class Deployment {
         private @Nullable Consumer<SslContextBuilder> sentinelSslCustomizer;
         private UnaryOperator<NodeAddress> addressTranslation = UnaryOperator.identity();
         private int minimumSentinels = 1;
-        private boolean holdWhenIsolated;
+        private boolean holdWhenIsolated = true;
 
         private Builder(Mode mode) {
             this.mode = mode;
@@ -507,7 +507,7 @@ public final class Deployment {
             return this;
         }
 
-        /** Whether calls wait while sentinels that this process cannot reach may have replaced its primary. Default: false. */
+        /** Whether calls wait while sentinels that this process cannot reach may have replaced its primary. Default: true. */
         public Builder holdWhenIsolated(boolean hold) {
             this.holdWhenIsolated = hold;
             return this;

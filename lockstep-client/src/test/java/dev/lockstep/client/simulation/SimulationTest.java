@@ -65,7 +65,13 @@ class SimulationTest {
         assertThat(failed).as("the seeds that failed only once").isEmpty();
     }
 
-    private static boolean fails(long seed) {
+    @Tag("long")
+@Test
+void replacedPodsNeitherStopAHealthyPrimaryNorHideAFailover() {
+    LongStream.rangeClosed(1, 500).forEach(seed -> keepsEveryPromise(seed, Draw.of(0, ReplacedPods.FOCUS)));
+}
+
+private static boolean fails(long seed) {
         String broken = Simulation.run(seed, DRAW);
         if (broken != null) {
             System.out.println("Seed " + seed + " fails. " + broken);

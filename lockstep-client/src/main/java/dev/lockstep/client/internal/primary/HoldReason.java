@@ -1,5 +1,6 @@
 package dev.lockstep.client.internal.primary;
 
+import dev.lockstep.topology.internal.IsolationAdvice;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.primary.LaneDecision.State;
 import dev.lockstep.topology.NodeAddress;
@@ -30,8 +31,7 @@ final class HoldReason {
         }
         String subject = "the primary of " + name + " (" + primary + ")";
         if (isolated) {
-            return subject + " may have been cut off from its sentinels and replicas."
-                    + " With holdWhenIsolated set, Lockstep sends no commands to such a primary";
+            return subject + " may have been cut off from its sentinels and replicas, and replaced. " + IsolationAdvice.WAY_OUT;
         }
         return switch (state) {
             case OPEN -> subject + " was busy";

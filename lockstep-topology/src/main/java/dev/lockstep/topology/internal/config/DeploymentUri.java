@@ -119,7 +119,7 @@ public record DeploymentUri(String uri) {
         builder.keepAliveTimeout(
                 parseDuration(options, UriOption.KEEP_ALIVE_TIMEOUT, TimeoutDefaults.KEEP_ALIVE_TIMEOUT));
         builder.holdWhenIsolated(
-                parseBoolean(UriOption.HOLD_WHEN_ISOLATED, options.getOrDefault(UriOption.HOLD_WHEN_ISOLATED, "no")));
+                parseBoolean(UriOption.HOLD_WHEN_ISOLATED, options.getOrDefault(UriOption.HOLD_WHEN_ISOLATED, "yes")));
         builder.clientName(options.get(UriOption.CLIENT_NAME));
         if (options.containsKey(UriOption.ADDRESS_TRANSLATION)) {
             builder.addressTranslation(AddressTranslation.parse(options.get(UriOption.ADDRESS_TRANSLATION)));
@@ -462,8 +462,7 @@ public record DeploymentUri(String uri) {
         if ((deployment.sentinelTls() == null) != (deployment.tls() == null)) {
             options.add("sentinelTls=" + (deployment.sentinelTls() == null ? "no" : "yes"));
         }
-        if (deployment.holdWhenIsolated()) {
-            options.add("holdWhenIsolated=yes");
+        if (!deployment.holdWhenIsolated()) { options.add("holdWhenIsolated=no");
         }
         if (deployment.clientName() != null) {
             options.add("clientName=" + deployment.clientName());

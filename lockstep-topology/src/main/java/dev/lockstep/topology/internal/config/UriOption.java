@@ -32,7 +32,7 @@ enum UriOption {
     SENTINEL_PASSWORD_FILE("sentinelPasswordFile"),
     /** Whether the sentinels use TLS: {@code yes} or {@code no}. Default: as the scheme says. */
     SENTINEL_TLS("sentinelTls"),
-    /** Whether calls wait while sentinels that this process cannot reach may have replaced its primary. Default: {@code no}. */
+    /** Whether calls wait while sentinels that this process cannot reach may have replaced its primary. Default: {@code yes}. */
     HOLD_WHEN_ISOLATED("holdWhenIsolated"),
     /** Replaces the addresses that servers announce, as in {@code 10.0.0.5:6379=localhost:7001,*=localhost}. */
     ADDRESS_TRANSLATION("addressTranslation"),

@@ -1,5 +1,10 @@
 package dev.lockstep.topology.internal.observe;
 
+import java.util.function.BinaryOperator;
+import java.util.HashMap;
+import java.time.Duration;
+import dev.lockstep.topology.internal.decide.SentinelContacts;
+import dev.lockstep.topology.internal.decide.PeerRoster;
 import dev.lockstep.topology.FailoverTiming;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SentinelView;
@@ -209,26 +214,21 @@ final class SentinelGroup {
                 });
     }
 
-    /**
-     * The time of the oldest current report that names this primary; null if fewer than half of the sentinels name it. Half is enough,
-     * because the others then lack the majority for a failover.
-     */
-    @Nullable
-    Long confirmedAtNanos(NodeAddress primary) {
-        Map<String, Long> polledAtNanosById = new LinkedHashMap<>();
+    /** The reports of the sentinels that answer, with canonical addresses. */
+    List<PeerRoster.Report> peerReports() {
+        List<PeerRoster.Report> reports = new ArrayList<>();
         for (SentinelProbe probe : reachableProbes()) {
             SentinelReport report = probe.lastReport();
-            if (report != null
-                    && probe.id() != null
-                    && context.aliases()
-                            .canonical(report.namedPrimary().primary())
-                            .equals(primary)) {
-                polledAtNanosById.put(probe.id(), probe.reportPolledAtNanos());
+            String id = probe.id();
+            if (report != null && id != null) {
+                Map<NodeAddress, Duration> downTimes = new HashMap<>();
+                report.contacts().replicaDownTimes().forEach((replica, downTime) -> downTimes.merge(
+                        context.aliases().canonical(replica), downTime, BinaryOperator.minBy(Comparator.<Duration>naturalOrder())));
+                reports.add(new PeerRoster.Report(id, context.aliases().canonical(report.namedPrimary().primary()),
+                        probe.reportPolledAtNanos(), new SentinelContacts(report.contacts().peers(), downTimes)));
             }
         }
-        return polledAtNanosById.isEmpty() || 2 * polledAtNanosById.size() < sentinelCount()
-                ? null
-                : Collections.min(polledAtNanosById.values());
+        return reports;
     }
 
     /** The nodes that are or may become the primary, by the last answer of each sentinel, reachable or not. */

@@ -72,16 +72,16 @@ final class SingleShard implements Shards {
     /** When the primary last listed each hidden replica. It stays a member for a while, or its failure would go unnoticed. */
     private final Map<NodeAddress, Long> hiddenReplicaListedAtNanos = new HashMap<>();
 
-    private @Nullable IsolationDetector isolation;
-    /** The primary, if neither sentinels nor replicas have confirmed it lately, so that it may have been replaced; else null. */
-    private @Nullable NodeAddress isolatedPrimary;
+    /** Null in standalone mode. */
+    private final @Nullable IsolationMonitor isolation;
 
     SingleShard(ProbeContext context) {
         this.context = context;
         this.nodes = new NodeProbes(context);
         Deployment deployment = context.deployment();
         this.sentinels = deployment.mode() == Deployment.Mode.SENTINEL ? new SentinelGroup(context) : null;
-        String name = deployment.primaryName();
+        this.isolation = sentinels == null ? null : new IsolationMonitor(sentinels, context.aliases());
+String name = deployment.primaryName();
         this.tracker =
                 new ShardTracker(name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis);
         this.moveDetector = new AddressMoveDetector(context, this::onBetterPrimary);
@@ -118,11 +118,8 @@ final class SingleShard implements Shards {
         if (sentinels != null && tracker.isVerified()) {
             sentinels.selector().commit();
         }
-        if (sentinels != null) {
-            detectIsolation(sentinels, nowNanos);
-        } else {
-            detectUnrelatedSeeds(nowNanos);
-        }
+        NodeProbe accepted = nodes.get(tracker.acceptedAddress());
+if (isolation == null) { detectUnrelatedSeeds(nowNanos); } else if (accepted != null) { isolation.update(accepted, tracker, nowNanos); }
         dueNanos = Math.min(dueNanos, nodes.redial(this::shouldRedialSeed, nowNanos));
         NodeProbe primary = standaloneClientPrimary();
         if (primary != null) {
@@ -143,58 +140,9 @@ final class SingleShard implements Shards {
         }
     }
 
-    /** Checks whether the primary may have been replaced behind a network partition. While it is unreachable, the last result stands. */
-    private void detectIsolation(SentinelGroup group, long nowNanos) {
-        NodeProbe primary = nodes.get(tracker.acceptedAddress());
-        if (primary == null) {
-            return;
-        }
-        if (isolation == null || !isolation.primary.equals(primary.address())) {
-            isolation = new IsolationDetector(primary.address(), nowNanos);
-            isolatedPrimary = null;
-        }
-        ReplicationInfo info = primary.info();
-        FailoverTiming timing = group.failoverTiming();
-        if (tracker.hasReachablePrimary() && info != null && timing != null) {
-            boolean isolated = isolation.update(
-                    group.confirmedAtNanos(primary.address()),
-                    replicaLag(group.candidates(), primary, info),
-                    timing.detectionTimeout(),
-                    nowNanos);
-            isolatedPrimary = isolated ? primary.address() : null;
-        }
-    }
-
-    /**
-     * How long ago all promotable replicas ({@code candidates}) were last known not to be promoted. That is zero for a node that replies as
-     * a replica, and otherwise the age of its last acknowledgement to the primary. Returns the maximum, or null if a candidate is a primary
-     * or its state is unknown.
-     */
-    private @Nullable Duration replicaLag(Set<NodeAddress> candidates, NodeProbe primary, ReplicationInfo info) {
-        long maxLagSeconds = 0;
-        for (NodeProbe probe : tracker.members()) {
-            if (probe != primary
-                    && candidates.contains(probe.address())
-                    && !probe.state().isReachableReplica()) {
-                OptionalLong lagSeconds = info.replicas().stream()
-                        .filter(replica -> replica.online()
-                                && context.aliases()
-                                        .canonical(replica.address())
-                                        .equals(probe.address()))
-                        .mapToLong(ReplicationInfo.AttachedReplica::lagSeconds)
-                        .min();
-                if (lagSeconds.isEmpty() || probe.state().isReachablePrimary()) {
-                    return null;
-                }
-                maxLagSeconds = Math.max(maxLagSeconds, lagSeconds.getAsLong());
-            }
-        }
-        return Duration.ofSeconds(maxLagSeconds);
-    }
-
     @Override
     public @Nullable NodeAddress isolatedPrimary() {
-        return isolatedPrimary;
+        return isolation == null ? null : isolation.isolatedPrimary();
     }
 
     /** The reachable primary, if this watcher serves a client of a standalone deployment; else null. */

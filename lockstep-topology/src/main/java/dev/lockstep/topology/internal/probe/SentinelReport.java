@@ -1,5 +1,7 @@
 package dev.lockstep.topology.internal.probe;
 
+import java.util.Objects;
+import dev.lockstep.topology.internal.decide.SentinelContacts;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Failures;
@@ -39,7 +41,8 @@ public record SentinelReport(
         Map<String, NodeAddress> otherSentinels,
         int addresslessSentinelCount,
         @Nullable Duration downAfter,
-        Set<String> runIds) {
+        Set<String> runIds,
+ SentinelContacts contacts) {
 
     /**
      * The servers of this sentinel's group. A sentinel's ID alone proves nothing: some charts derive it from the pod's name, and a sentinel
@@ -81,25 +84,29 @@ public record SentinelReport(
             }
             List<NodeAddress> replicaAddresses = new ArrayList<>();
             Set<NodeAddress> priorityZeroReplicas = new HashSet<>();
+Map<NodeAddress, Duration> replicaDownTimes = new HashMap<>();
             for (Map<String, String> replica : replicas) {
                 NodeAddress announced = parseAddress(replica.get("ip"), replica.get("port"));
                 if (announced != null) {
                     replicaAddresses.add(translation.apply(announced));
+replicaDownTimes.put(translation.apply(announced), parseAge(replica.get("s-down-time")));
                     if ("0".equals(replica.get("slave-priority"))) {
                         priorityZeroReplicas.add(translation.apply(announced));
                     }
                 }
             }
             Map<String, NodeAddress> otherSentinels = new HashMap<>();
-            int addresslessSentinelCount = 0;
+            Map<String, SentinelContacts.Peer> peers = new HashMap<>();
+int addresslessSentinelCount = 0;
             for (Map<String, String> sentinel : sentinels) {
                 NodeAddress announced = parseAddress(sentinel.get("ip"), sentinel.get("port"));
                 if (announced == null) {
                     addresslessSentinelCount++;
                 } else {
-                    String id = sentinel.getOrDefault("runid", "");
-                    otherSentinels.put(
-                            id.isEmpty() ? translation.apply(announced).toString() : id, translation.apply(announced));
+                    String runId = sentinel.getOrDefault("runid", "");
+String id = runId.isEmpty() ? translation.apply(announced).toString() : runId;
+otherSentinels.put(id, translation.apply(announced));
+peers.put(id, new SentinelContacts.Peer(parseAge(sentinel.get("last-hello-message")), !"sentinel".equals(sentinel.get("flags"))));
                 }
             }
             return new SentinelReport(
@@ -114,8 +121,12 @@ public record SentinelReport(
                     Stream.concat(Stream.of(master), replicas.stream())
                             .map(node -> node.getOrDefault("runid", ""))
                             .filter(runId -> !runId.isEmpty())
-                            .collect(Collectors.toSet()));
-        }
+                            .collect(Collectors.toSet()), new SentinelContacts(peers, replicaDownTimes));
+}
+
+private static Duration parseAge(@Nullable String millis) {
+return Objects.requireNonNullElse(FailoverEstimates.parseMillis(millis), Duration.ZERO);
+}
 
         private static long parseEpoch(@Nullable String text) {
             try {

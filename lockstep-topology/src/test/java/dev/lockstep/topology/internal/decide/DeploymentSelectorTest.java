@@ -43,8 +43,7 @@ class DeploymentSelectorTest {
                         Set.of(),
                         others,
                         0,
-                        null,
-                        runIds)
+                        null, runIds, SentinelContacts.NONE)
                 .members(at(host));
     }
 

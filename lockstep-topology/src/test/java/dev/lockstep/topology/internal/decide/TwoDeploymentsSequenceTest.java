@@ -200,7 +200,7 @@ class TwoDeploymentsSequenceTest {
                     peers,
                     0,
                     null,
-                    Set.copyOf(servers.ids));
+                    Set.copyOf(servers.ids), SentinelContacts.NONE);
         }
     }
 
