@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import javax.net.ssl.SSLParameters;
 import dev.lockstep.topology.internal.config.Credentials;
 import dev.lockstep.topology.internal.config.DeploymentUri;
 import dev.lockstep.topology.internal.config.LettuceSettings;
@@ -319,7 +320,7 @@ public final class Deployment {
         private @Nullable Tls tls;
         private @Nullable Tls sentinelTls;
         private boolean sentinelTlsDiffers;
-        private TlsSource tlsSource = new TlsSource(null, () -> null);
+        private TlsSource tlsSource = new TlsSource(null, null, () -> null);
         /** Installs the certificates and key of {@code tls}; null until they are loaded. */
         private @Nullable Consumer<SslContextBuilder> sslCustomizer;
 
@@ -478,7 +479,7 @@ public final class Deployment {
 
         /** A password that is read again whenever the key has changed. */
         Builder keyPassword(Supplier<@Nullable String> password) {
-            this.tlsSource = new TlsSource(tlsSource.sslContext(), password);
+            this.tlsSource = new TlsSource(tlsSource.sslContext(), tlsSource.parameters(), password);
             return resetSslCustomizers();
         }
 
@@ -488,7 +489,12 @@ public final class Deployment {
          * {@link Tls} the host name is checked.
          */
         public Builder sslContext(@Nullable SSLContext context) {
-            this.tlsSource = new TlsSource(context, tlsSource.keyPassword());
+            return sslContext(context, null);
+}
+
+/** As {@link #sslContext(SSLContext)}, with only the protocols and cipher suites that the parameters name. */
+public Builder sslContext(@Nullable SSLContext context, @Nullable SSLParameters parameters) {
+this.tlsSource = new TlsSource(context, parameters, tlsSource.keyPassword());
             if (context != null && tls == null) {
                 tls = Tls.verified();
             }

@@ -1,5 +1,6 @@
 package dev.lockstep.readthrough.internal.follow;
 
+import dev.lockstep.readthrough.internal.log.FollowerTls;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
@@ -97,11 +98,9 @@ public final class ChangeLogSettings {
             Supplier<Login> logins = () ->
                     Login.of(dataSource, defaultLogin, loginOverride.url, loginOverride.user, loginOverride.password);
             Login ofPool = Login.of(dataSource, defaultLogin, null, null, null);
-            String weakening =
-                    dialect.isMysql() ? MysqlTlsSettings.describeWeakening(connection, ofPool, logins.get()) : null;
-            if (weakening != null) {
-                warnings.warnOnce("{}", weakening);
-            }
+FollowerTls.requireAsStrictAsPool(connection, dialect.isMysql(), ofPool, logins.get());
+String ignoredOption = dialect.isMysql() ? MysqlTlsSettings.describeIgnoredOption(logins.get()) : null;
+if (ignoredOption != null) { warnings.warnOnce("{}", ignoredOption); }
             return new ChangeLogFactory(
                     dialect.isMysql(),
                     logins,

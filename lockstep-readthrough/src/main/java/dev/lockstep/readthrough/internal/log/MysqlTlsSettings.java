@@ -136,27 +136,11 @@ public final class MysqlTlsSettings {
         }
     }
 
-    /**
-     * Describes how the follower's connections are protected less than the pool's; null if they are not.
-     *
-     * @param pooled a connection of the pool
-     */
-    public static @Nullable String describeWeakening(Connection pooled, Login pool, Login follower)
-            throws SQLException {
-        boolean isMariaDbDriver = hasMariaDbDriver(pooled);
-        MysqlTlsSettings ofPool = new MysqlTlsSettings(pool, isMariaDbDriver, Map.of());
-        MysqlTlsSettings ofFollower = new MysqlTlsSettings(
-                follower,
-                follower.url().equals(pool.url())
-                        ? isMariaDbDriver
-                        : follower.url().startsWith("jdbc:mariadb:"),
-                Map.of());
-        if (ofPool.mode().isAtLeast(Mode.REQUIRED) && !ofFollower.mode().isAtLeast(ofPool.mode())) {
-            return "The change log follower's URL has the TLS mode " + ofFollower.mode() + ", but the DataSource has "
-                    + ofPool.mode() + ". To give the follower the DataSource's TLS settings, " + SettingNames.URL_HINT;
-        }
+    /** A warning if the follower's login has an option that the binlog connection cannot use; else null. */
+    public static @Nullable String describeIgnoredOption(Login follower) {
+        MysqlTlsSettings settings = new MysqlTlsSettings(follower, follower.url().startsWith("jdbc:mariadb:"), Map.of());
         return Stream.of("socketFactory", "tlsSocketType")
-                .filter(plugin -> ofFollower.get(plugin) != null)
+                .filter(plugin -> settings.get(plugin) != null)
                 .findFirst()
                 .map(plugin -> "The binlog connection ignores the JDBC option " + plugin
                         + ". If you rely on that option for encryption, also set sslMode and a trust store")

@@ -1,5 +1,6 @@
 package dev.lockstep.readthrough.internal.log;
 
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static dev.lockstep.readthrough.TestCertificate.PASSWORD;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
@@ -148,11 +149,9 @@ class BinlogTlsIT {
                 assertThat(new MysqlTlsSettings(login, MysqlTlsSettings.hasMariaDbDriver(pooled), Map.of()).mode())
                         .isEqualTo(MysqlTlsSettings.Mode.VERIFY_IDENTITY);
                 assertAgreement(login, true);
-                assertThat(MysqlTlsSettings.describeWeakening(pooled, login, login))
-                        .isNull();
+                FollowerTls.requireAsStrictAsPool(pooled, true, login, login);
                 Login elsewhere = Login.of(opaque, reported, server.url(""), null, null);
-                assertThat(MysqlTlsSettings.describeWeakening(pooled, login, elsewhere))
-                        .contains("the DataSource has VERIFY_IDENTITY", "lockstep.follow.url");
+                assertThatThrownBy(() -> FollowerTls.requireAsStrictAsPool(pooled, true, login, elsewhere)).hasMessageContainingAll("the DataSource has VERIFY_IDENTITY", "lockstep.follow.url");
             }
         }
     }

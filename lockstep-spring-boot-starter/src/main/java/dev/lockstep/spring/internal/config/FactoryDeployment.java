@@ -1,5 +1,8 @@
 package dev.lockstep.spring.internal.config;
 
+import io.netty.buffer.ByteBufAllocator;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLParameters;
 import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.internal.reflect.PrivateField;
 import dev.lockstep.topology.Deployment;
@@ -43,7 +46,7 @@ public final class FactoryDeployment {
     /* The settings are read from the factory rather than from properties. The factory also reflects service connections and customizers,
      * has the same type in every Spring Boot release, and may have been built by the application itself. */
 
-    private static final Logger log = LoggerFactory.getLogger(FactoryDeployment.class);
+    
 
     private static final int SENTINEL_PORT = 26379;
 
@@ -194,8 +197,16 @@ public final class FactoryDeployment {
         // The client takes its own certificate and the trusted ones from the SSLContext. With FULL, it also checks
         // the server's host name.
         builder.tls(new Tls(verify == SslVerifyMode.FULL ? SslVerifyMode.FULL : SslVerifyMode.CA, null, null, null));
-        builder.sslContext(sslContext(options, verify));
-    }
+        JdkSslContext context = sslContext(options, verify);
+builder.sslContext(context.context(), effectiveParameters(context, options));
+}
+
+/** The protocols and cipher suites of a connection that Lettuce would open with these options. */
+private static SSLParameters effectiveParameters(JdkSslContext context, SslOptions options) {
+SSLEngine engine = context.newEngine(ByteBufAllocator.DEFAULT);
+engine.setSSLParameters(options.createSSLParameters());
+return new SSLParameters(engine.getEnabledCipherSuites(), engine.getEnabledProtocols());
+}
 
     @SuppressWarnings("deprecation") // Spring Data Redis 3.3 has only isVerifyPeer()
     private SslVerifyMode verifyMode() {
@@ -207,17 +218,14 @@ public final class FactoryDeployment {
     }
 
     /** The TLS context from the options that Spring made of an {@code SslBundle}. */
-    private static SSLContext sslContext(SslOptions options, SslVerifyMode verify) {
-        if (!ObjectUtils.isEmpty(options.getProtocols()) || !ObjectUtils.isEmpty(options.getCipherSuites())) {
-            log.warn("Lockstep ignores the ciphers and protocols of the SSL bundle, and uses the JVM's defaults");
-        }
+    private static JdkSslContext sslContext(SslOptions options, SslVerifyMode verify) {
         try {
             SslContextBuilder builder = options.createSslContextBuilder();
             if (verify == SslVerifyMode.NONE) {
                 builder.sslProvider(SslProvider.JDK).trustManager(InsecureTrustManagerFactory.INSTANCE);
             }
             if (builder.build() instanceof JdkSslContext jdk) {
-                return jdk.context();
+                return jdk;
             }
         } catch (IOException | GeneralSecurityException e) {
             throw new IllegalArgumentException("Invalid TLS settings: " + e.getMessage(), e);

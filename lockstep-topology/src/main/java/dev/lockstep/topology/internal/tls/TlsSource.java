@@ -1,5 +1,7 @@
 package dev.lockstep.topology.internal.tls;
 
+import java.util.List;
+import javax.net.ssl.SSLParameters;
 import dev.lockstep.topology.Tls;
 import io.lettuce.core.SslVerifyMode;
 import io.netty.handler.ssl.SslContextBuilder;
@@ -11,9 +13,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The source of certificates and keys: the application's {@link SSLContext} or, if that is null, the files of a {@link Tls}.
  *
+ * @param parameters has the protocols and cipher suites to use with the context; null for the defaults
  * @param keyPassword decrypts the private key file
  */
-public record TlsSource(@Nullable SSLContext sslContext, Supplier<@Nullable String> keyPassword) {
+public record TlsSource(@Nullable SSLContext sslContext, @Nullable SSLParameters parameters, Supplier<@Nullable String> keyPassword) {
 
     /** @throws IllegalArgumentException if the files cannot be used, or are named beside a context */
     public Consumer<SslContextBuilder> sslCustomizer(Tls tls) {
@@ -24,6 +27,12 @@ public record TlsSource(@Nullable SSLContext sslContext, Supplier<@Nullable Stri
             throw new IllegalArgumentException("An SSLContext defines its own trust store and client certificate, so it"
                     + " cannot be combined with caFile, certFile, keyFile or verifyPeer=none");
         }
-        return new FixedSslContextProvider(sslContext)::applyTo;
-    }
+        Consumer<SslContextBuilder> withContext = new FixedSslContextProvider(sslContext)::applyTo;
+return withContext.andThen(this::applyParameters);
+}
+
+private void applyParameters(SslContextBuilder ssl) {
+if (parameters != null && parameters.getProtocols() != null) { ssl.protocols(parameters.getProtocols()); }
+if (parameters != null && parameters.getCipherSuites() != null) { ssl.ciphers(List.of(parameters.getCipherSuites())); }
+}
 }
