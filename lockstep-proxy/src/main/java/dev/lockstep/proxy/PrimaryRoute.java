@@ -55,7 +55,8 @@ final class PrimaryRoute {
         Node primary = watcher.current().shards().get(0).primary();
         if (primary == null) {
             close();
-            setUnavailable("No server is confirmed as the primary" + successorProblems());
+            String refusal = watcher.problem();
+setUnavailable("No server is confirmed as the primary" + (refusal.isEmpty() ? successorProblems() : ". " + refusal));
             return true;
         }
         NodeAddress address = primary.address();

@@ -103,8 +103,8 @@ public final class Proxy implements AutoCloseable {
         closers.push(() -> group.shutdownGracefully(0, 2, TimeUnit.SECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS));
         loop = group.next();
         // A client's schedule, since there may be a proxy beside each of hundreds of applications.
-        TopologyWatcher watcher = TopologyWatcher.openForClient(
-                withPrimaryAsSeed(deployment, threads), threads.resources(), () -> hasClients, () -> true);
+        TopologyWatcher watcher = TopologyWatcher.openForProxy(
+                withPrimaryAsSeed(deployment, threads), threads.resources(), () -> hasClients);
         closers.push(watcher::close);
         requireSinglePrimary(watcher);
 

@@ -181,9 +181,23 @@ public final class TopologyWatcher implements AutoCloseable {
      */
     public static TopologyWatcher openForClient(
             Deployment deployment, ClientResources resources, BooleanSupplier hasWaitingCalls, BooleanSupplier inUse) {
-        PollSchedule schedule = new ClientPollSchedule(
+return openForCalls(deployment, resources, hasWaitingCalls, inUse, WatcherPurpose.CLIENT);
+}
+
+/**
+ * <b>Internal:</b> As {@link #openForClient}, but it needs a primary, and the permission for {@code INFO}.
+ *
+ * @hidden
+ */
+@SuppressWarnings("InvalidBlockTag")
+public static TopologyWatcher openForProxy(Deployment deployment, ClientResources resources, BooleanSupplier hasClients) {
+return openForCalls(deployment, resources, hasClients, () -> true, WatcherPurpose.PROXY);
+}
+
+private static TopologyWatcher openForCalls(Deployment deployment, ClientResources resources, BooleanSupplier hasWaitingCalls, BooleanSupplier inUse, WatcherPurpose purpose) {
+PollSchedule schedule = new ClientPollSchedule(
                 deployment, deployment.hasHeartbeat(), hasWaitingCalls, inUse, System.nanoTime());
-        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, WatcherPurpose.CLIENT, null)
+        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, purpose, null)
                 .start();
     }
 
@@ -193,7 +207,7 @@ public final class TopologyWatcher implements AutoCloseable {
                 .start();
     }
 
-    /** A message that explains why no primary has been verified yet; empty after the first primary is verified. */
+    /** Why no primary has been verified yet, or why a client's watcher does not follow its address to another one; else empty. */
     public String problem() {
         return problem.toString();
     }
@@ -454,7 +468,8 @@ public final class TopologyWatcher implements AutoCloseable {
 
         @Override
         public void onVerified(Topology before, Topology after) {
-            problem = Message.EMPTY;
+String refusal = tracker.refusal();
+problem = refusal.isEmpty() ? Message.EMPTY : Message.verbatim(refusal);
             if (after.version() != before.version()) {
                 LOG.debug("{}", after);
                 for (TopologyListener listener : listeners) {

@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal;
 
+import java.util.function.Predicate;
 import io.lettuce.core.RedisCommandExecutionException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -41,9 +42,18 @@ public final class ErrorReplies {
 
     /** The reply, or null if the endpoint does not offer the command. A missing permission stays a failure. */
     public static <T> CompletableFuture<@Nullable T> nullIfUnsupported(CompletableFuture<T> reply) {
+return nullIf(reply, ErrorReplies::isUnsupported);
+}
+
+/** The reply, or null if the endpoint does not offer the command, or the user may not run it. */
+public static <T> CompletableFuture<@Nullable T> nullIfUnavailable(CompletableFuture<T> reply) {
+return nullIf(reply, ErrorReplies::isUnsupportedOrDenied);
+}
+
+private static <T> CompletableFuture<@Nullable T> nullIf(CompletableFuture<T> reply, Predicate<@Nullable String> isTolerated) {
         CompletableFuture<@Nullable T> result = new CompletableFuture<>();
         CompletableFuture<T> unused = reply.whenComplete((value, failure) -> {
-            if (failure == null || isUnsupported(of(failure))) {
+            if (failure == null || isTolerated.test(of(failure))) {
                 result.complete(value);
             } else {
                 result.completeExceptionally(failure);

@@ -59,7 +59,7 @@ public final class ShardContext {
         return history.name();
     }
 
-    /** A colon and the reason why no primary was ever found; empty once one was found. */
+    /** A sentence on why no primary was ever found, or one that answers is refused; usually empty. */
     public String discoveryErrorSuffix() {
         return environment.discoveryErrorSuffix();
     }

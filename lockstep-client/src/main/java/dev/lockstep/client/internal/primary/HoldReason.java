@@ -41,7 +41,6 @@ final class HoldReason {
                 connectError.isEmpty() && state == State.CONNECTING
                         ? "the connection to " + subject + " was not open yet"
                         : "no primary of " + name + " was reachable (last seen at " + primary
-                                + (connectError.isEmpty() ? "" : "; connection error: " + connectError) + ")";
-        };
+                                + (connectError.isEmpty() ? "" : "; connection error: " + connectError) + ")" + shard.discoveryErrorSuffix(); };
     }
 }

@@ -30,7 +30,7 @@ public interface TopologySource {
     /** The known replication IDs and their ancestry. */
     HistoryGraph histories();
 
-    /** Why no primary was ever found; empty once one was found. */
+    /** Why no primary was ever found, or one that answers is refused; usually empty. */
     String discoveryError();
 
     /** The address under which the topology lists this node. */

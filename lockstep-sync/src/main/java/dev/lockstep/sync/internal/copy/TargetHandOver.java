@@ -50,7 +50,8 @@ final class TargetHandOver implements AutoCloseable {
     private @Nullable CutOverMark mark;
 
     private @Nullable TargetNodes connections;
-    private boolean recordsMayBeGone;
+    private List<ShardRecord> sourceShards = List.of();
+private boolean recordsMayBeGone;
     private boolean markRemovalFailed;
 
     /** Whether the records are deleted, and deletion of the other metadata keys has not been attempted yet. */
@@ -104,8 +105,7 @@ final class TargetHandOver implements AutoCloseable {
                 checkPause.run();
                 ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
                 if (!recordsMayBeGone) {
-                    checkRecords(shardNumbers, primaries);
-                } else if (!isStillEqual(proof)) { // the records, which would show a flush of the target, may be gone
+                    sourceShards = checkRecords(shardNumbers, primaries); } else if (!isStillEqual(proof)) { // the records, which would show a flush of the target, may be gone
                     throw targetLostData();
                 }
                 recordsMayBeGone = true;
@@ -151,7 +151,7 @@ final class TargetHandOver implements AutoCloseable {
         CutOverMark writtenMark =
                 new CutOverMark(context.selection(), now, context.metadataKeys().name(), sourceForMark);
         mark = writtenMark;
-        node.callInTransaction(writtenMark.writeCommand(), delete);
+        node.callInTransaction(writtenMark.writeCommand(sourceShards), delete);
     }
 
     /** Removes the mark after a failed cut-over. The application stays with the source, so the target must accept a new copy. */
@@ -252,7 +252,7 @@ final class TargetHandOver implements AutoCloseable {
     }
 
     /** Checks that the target is the one that was copied to, and has lost nothing since. */
-    private static void checkRecords(List<Integer> shardNumbers, TargetNodes primaries)
+    private static List<ShardRecord> checkRecords(List<Integer> shardNumbers, TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
         Map<Integer, ShardRecord> stored = new HashMap<>();
         new TargetStore(primaries)
@@ -270,10 +270,8 @@ final class TargetHandOver implements AutoCloseable {
                     throw targetLostData(); // a server has lost its latest writes
                 }
             } catch (DivergenceException e) {
-                throw targetLostData();
-            }
-        }
-    }
+                throw targetLostData(); } }
+return List.copyOf(stored.values()); }
 
     private static SyncException targetLostData() {
         return new SyncException("The target was emptied after the comparison, or one of its servers restarted without"

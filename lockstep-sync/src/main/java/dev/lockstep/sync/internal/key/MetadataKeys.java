@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.key;
 
+import dev.lockstep.topology.internal.CutOverMarks;
 import dev.lockstep.sync.Member;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -92,7 +93,7 @@ public record MetadataKeys(String name) {
 
     /** The hash of completed cut-overs, shared by all copies. It keeps a restarted copy from overwriting the target. */
     public static String cutOverMarksKey() {
-        return UNNAMED.checkpointKey(0) + ":ended";
+        return CutOverMarks.KEY;
     }
 
     /** The key through which a promotion asks the running processes for their state, or to stop receiving. */

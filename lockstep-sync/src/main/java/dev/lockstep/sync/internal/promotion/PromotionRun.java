@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.promotion;
 
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.PromotionResult;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.apply.ValueWriter;
@@ -140,7 +141,7 @@ public final class PromotionRun {
                     try (TargetNodes writer = context.connect()) { // fences all processes of the copy
                         state = inspect(writer);
                         if (refusals.isEmpty() && !isRefused(state)) {
-                            promotedAt = commit(writer.recordsConnection(), context, source, state);
+                            promotedAt = commit(writer, context, source, state);
                             finish(writer, context, lease, state);
                         }
                     }
@@ -273,8 +274,9 @@ public final class PromotionRun {
                 mark.source(), promotedAt, state.shards(), countSuspectKeys(node), 0, refusals, warnings);
     }
 
-    private Instant commit(ServerConnection node, CopyContext context, String source, StandbyState state)
-            throws RetryLaterException, InterruptedException {
+    private Instant commit(TargetNodes writer, CopyContext context, String source, StandbyState state) throws RetryLaterException, InterruptedException {
+ServerConnection node = writer.recordsConnection();
+List<ShardRecord> shards = new TargetStore(writer).readCopyRecord().shards();
         SlotAssignment assignment = SlotAssignment.read(node, keys);
         if (assignment != null) { // a killed run may have ended the assignment, and left these
             node.call(context.lease().membership().deleteLeasesCommand(assignment));
@@ -282,7 +284,7 @@ public final class PromotionRun {
         Instant now = Instant.ofEpochSecond(wallClockMillis.getAsLong() / 1_000);
         CutOverMark mark = new CutOverMark(context.selection(), now, keys.name(), source);
         node.callInTransaction(
-                mark.writeCommand(),
+                mark.writeCommand(shards),
                 state.writeCommand(keys, mark),
                 RespCommand.of("DEL", keys.recordsKey(), keys.slotAssignmentKey()));
         return now;

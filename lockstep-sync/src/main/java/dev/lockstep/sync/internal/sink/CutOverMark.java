@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.sink;
 
+import dev.lockstep.topology.internal.CutOverMarks;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
@@ -33,9 +34,11 @@ public record CutOverMark(KeySelection selection, Instant time, String copyName,
      * The option that overrides a mark names its time. So an option that stays in a service's configuration does not override the
      * mark of a later cut-over. */
 
-    public RespCommand writeCommand() {
+    /** @param shards the records of the source's shards. By their replication IDs, a running client of the source follows to the target */
+public RespCommand writeCommand(List<ShardRecord> shards) {
+String value = CutOverMarks.withReplicationIds(time + " " + copyName + " " + source, shards.stream().map(ShardRecord::replicationId).toList());
         return RespCommand.of(
-                "HSET", MetadataKeys.cutOverMarksKey(), selection.toString(), time + " " + copyName + " " + source);
+                "HSET", MetadataKeys.cutOverMarksKey(), selection.toString(), value);
     }
 
     public RespCommand deleteCommand() {
@@ -47,7 +50,7 @@ public record CutOverMark(KeySelection selection, Instant time, String copyName,
         List<CutOverMark> marks = new ArrayList<>();
         for (Map.Entry<String, Reply> field :
                 node.call("HGETALL", MetadataKeys.cutOverMarksKey()).fields().entrySet()) {
-            String[] parts = String.valueOf(field.getValue().string()).split(" ", 3);
+            String[] parts = CutOverMarks.withoutReplicationIds(String.valueOf(field.getValue().string())).split(" ", 3);
             try {
                 marks.add(new CutOverMark(
                         KeySelection.parse(field.getKey()), Instant.parse(parts[0]), parts[1], parts[2]));

@@ -49,7 +49,7 @@ public record AcceptedPrimary(
                 primary, demoted, replicationId, NONE.epoch, verifiedAtNanos, detachedReplicationIds);
     }
 
-    AcceptedPrimary asDemoted() {
+    public AcceptedPrimary asDemoted() {
         return demoted
                 ? this
                 : new AcceptedPrimary(primary, true, replicationId, epoch, verifiedAtNanos, detachedReplicationIds);

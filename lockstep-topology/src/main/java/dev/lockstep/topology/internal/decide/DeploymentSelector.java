@@ -31,7 +31,7 @@ public final class DeploymentSelector {
      *
      * 3. If there is none, and no known data node answers, a successor as in rule 1: the deployment was rebuilt. This waits until other
      * servers answer at all addresses, or else for SILENCE. A group that has run beside the known one also needs most of the seeds, so
-     * one stale seed does not turn a long outage into a move.
+     * one stale seed does not turn a long outage into a move. And the admission must agree.
      *
      * 4. A partition can look like a rebuild. So the former deployment is selected again if it returns at more seeds than its successor. */
 
@@ -47,7 +47,14 @@ public final class DeploymentSelector {
      */
     public record Observations(List<MemberList> lists, Set<String> runIds, boolean allAnswer, boolean allAttempted) {}
 
-    private record Group(List<MemberList> lists, Set<NodeAddress> addresses, Set<String> ids) {
+    /** Decides by their data whether unknown servers may succeed the known ones. */
+@FunctionalInterface
+public interface Admission {
+/** @param ranBeside whether both deployments have answered at the same time */
+boolean admits(List<MemberList> successor, boolean ranBeside);
+}
+
+private record Group(List<MemberList> lists, Set<NodeAddress> addresses, Set<String> ids) {
         static final Group NONE = of(List.of());
 
         static Group of(List<MemberList> lists) {
@@ -84,7 +91,8 @@ public final class DeploymentSelector {
     private final List<NodeAddress> seeds;
     private final Set<NodeAddress> fallbackSeeds = new HashSet<>();
     private final long seedTimeoutNanos;
-    private final Consumer<String> warnings;
+    private final Admission admission;
+private final Consumer<String> warnings;
     private final Set<NodeAddress> warnedStrays = new HashSet<>();
 
     /** Grows by one entry per restart of a server, as does {@link #coexistingIds}. */
@@ -107,7 +115,8 @@ public final class DeploymentSelector {
 
     /** @param seedTimeoutNanos how long a start waits for further seeds after the first has answered */
     public DeploymentSelector(
-            WatcherPurpose purpose, List<NodeAddress> seeds, long seedTimeoutNanos, Consumer<String> warnings) {
+            WatcherPurpose purpose, List<NodeAddress> seeds, long seedTimeoutNanos, Admission admission, Consumer<String> warnings) {
+this.admission = admission;
         this.purpose = purpose;
         this.seeds = seeds;
         this.seedTimeoutNanos = seedTimeoutNanos;
@@ -148,7 +157,7 @@ public final class DeploymentSelector {
         boolean enoughSeedsAnswered = committed
                 || groups.isEmpty()
                 || seen.allAttempted()
-                || (purpose == WatcherPurpose.CLIENT && hasMostSeeds(selected))
+                || (purpose.routesCalls() && hasMostSeeds(selected))
                 || nowNanos - answeringChangedAtNanos >= seedTimeoutNanos;
         tied = enoughSeedsAnswered && !committed && purpose != WatcherPurpose.OBSERVER && hasRival(groups);
         settled = enoughSeedsAnswered && !tied;
@@ -182,11 +191,10 @@ public final class DeploymentSelector {
             return former;
         }
         boolean gone = !answering && (seen.allAnswer() || nowNanos - answeringChangedAtNanos >= SILENCE.toNanos());
-        return gone
-                ? elect(
-                        groups,
-                        group -> !group.isBlank() && (group.countShared(coexistingIds) == 0 || hasMostSeeds(group)))
-                : known;
+if (!gone) { return known; }
+Group successor = elect(groups, group -> !group.isBlank() && (group.countShared(coexistingIds) == 0 || hasMostSeeds(group)));
+boolean admitted = successor.isEmpty() || successor.countShared(formerIds) > 0 || admission.admits(successor.lists, successor.countShared(coexistingIds) > 0);
+return admitted ? successor : Group.NONE;
     }
 
     /** Rule 1. */
@@ -248,7 +256,7 @@ public final class DeploymentSelector {
                             : "switching to a different deployment at " + selected.addresses
                                     + ", because every server in the current deployment has either been replaced or been unreachable for "
                                     + SILENCE.toSeconds()
-                                    + " s. If this is not intended, correct the URI and restart this process");
+                                    + " s");
             formerIds = knownIds;
         }
         knownIds = new HashSet<>();
@@ -298,7 +306,10 @@ public final class DeploymentSelector {
         return Set.copyOf(strays.addresses);
     }
 
-    /** Whether only another deployment has listed the server with this ID. */
+    /** Whether the selected deployment has listed the server with this ID. */
+public boolean isKnown(String id) { return knownIds.contains(id); }
+
+/** Whether only another deployment has listed the server with this ID. */
     public boolean isForeign(String id) {
         return !knownIds.contains(id) && (strays.ids.contains(id) || coexistingIds.contains(id));
     }

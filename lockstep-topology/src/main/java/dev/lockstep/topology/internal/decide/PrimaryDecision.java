@@ -97,7 +97,7 @@ public record PrimaryDecision(
         }
         boolean graceExpired = nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS;
         // Rule 2, second part: no successor has appeared in time, so the stale primary is accepted after all.
-        if (graceExpired && stale) {
+        if (graceExpired && stale && !hasLivingSuccessor(Objects.requireNonNull(current), previous, observations)) {
             return acceptStale(previous.primary(), previous, observations, nowNanos);
         }
         // Rule 3d.
@@ -130,7 +130,13 @@ public record PrimaryDecision(
                         || (observations.formerProcessMayRemain() && !continues));
     }
 
-    /** The node's replication ID; empty if it reports none. */
+    /** Whether the accepted primary has replaced this one, and a replica shows that it still runs. */
+private static boolean hasLivingSuccessor(NodeState former, AcceptedPrimary previous, ShardObservations observations) {
+return observations.histories().isDescendant(previous.replicationId(), replicationIdOf(former))
+&& observations.allNodes().stream().anyMatch(node -> node.isReachableReplica() && node.info() != null && node.info().linkUp() && previous.replicationId().equals(node.replicationId()));
+}
+
+/** The node's replication ID; empty if it reports none. */
     private static String replicationIdOf(NodeState node) {
         return Objects.requireNonNullElse(node.replicationId(), "");
     }
@@ -216,8 +222,7 @@ public record PrimaryDecision(
                         && observations.histories().isDescendant(previous.replicationId(), replicationIdOf(followed));
                 boolean unrelated = observations.primaryAtSeed()
                         && !observations.histories().areRelated(previous.replicationId(), replicationIdOf(followed));
-                if (!(followsReplacedPrimary || unrelated)
-                        || nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS) {
+                if (!(followsReplacedPrimary || unrelated) || (nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS && !hasLivingSuccessor(followed, previous, observations))) {
                     return followsReplacedPrimary
                             ? acceptStale(followed.address(), previous, observations, nowNanos)
                             : accept(

@@ -55,7 +55,8 @@ final class ClusterShards implements Shards {
 
     private final ProbeContext context;
     private final NodeProbes nodes;
-    private final DeploymentSelector selector;
+    private final SuccessorGate gate;
+private final DeploymentSelector selector;
     private final Map<String, ShardTracker> trackersByShard = new LinkedHashMap<>();
     /** Unknown addresses that callers have reported, for example from a redirection. */
     private final Set<NodeAddress> addressesToDiscover = new HashSet<>();
@@ -80,8 +81,15 @@ final class ClusterShards implements Shards {
     ClusterShards(ProbeContext context) {
         this.context = context;
         this.nodes = new NodeProbes(context);
-        this.selector = Shards.newSelector(context);
-    }
+        this.gate = new SuccessorGate(context);
+this.selector = Shards.newSelector(context, (successor, ranBeside) -> gate.admits(primariesOf(successor), ranBeside));
+}
+
+/** The primaries of another cluster, by the map of one of its nodes. */
+private List<NodeAddress> primariesOf(List<MemberList> cluster) {
+NodeProbe reporter = Objects.requireNonNull(nodes.get(cluster.get(0).reporter()));
+return Objects.requireNonNull(reporter.slotMap()).nodes().stream().filter(ClusterNode::primary).map(node -> node.myself() ? reporter.address() : node.address()).filter(Objects::nonNull).toList();
+}
 
     /** Runs one cycle without blocking, and returns the time at which the next is due. */
     @Override
@@ -107,7 +115,8 @@ final class ClusterShards implements Shards {
                 selector.commit();
             }
         }
-        // While no slot has an owner, reconnect to the seeds (the addresses in the URI), which may lead to another
+        gate.remember(trackersByShard.values());
+// While no slot has an owner, reconnect to the seeds (the addresses in the URI), which may lead to another
         // node next time.
         dueNanos = Math.min(
                 dueNanos, nodes.redial(probe -> hasNoSlotOwners() && isSeed(probe) && probe.isReachable(), nowNanos));
@@ -289,7 +298,7 @@ final class ClusterShards implements Shards {
     }
 
     private ShardTracker trackerOf(ShardLayout.ShardEntry entry) {
-        return trackersByShard.computeIfAbsent(entry.name(), name -> new ShardTracker(name, context, this::diagnosis));
+        return trackersByShard.computeIfAbsent(entry.name(), name -> new ShardTracker(name, context, this::diagnosis, primary -> true));
     }
 
     /** The probe of a member; null if there is none, or another node answers at its address. */
@@ -414,7 +423,10 @@ final class ClusterShards implements Shards {
     }
 
     @Override
-    public List<SentinelView> sentinels() {
+public String refusal() { return gate.refusal(); }
+
+@Override
+public List<SentinelView> sentinels() {
         return List.of();
     }
 

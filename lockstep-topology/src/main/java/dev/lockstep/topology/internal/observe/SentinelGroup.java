@@ -53,10 +53,10 @@ final class SentinelGroup {
     /** Where the last report came from another group. These sentinels are polled, but their reports do not count. */
     private final Set<NodeAddress> ignored = new HashSet<>();
 
-    SentinelGroup(ProbeContext context) {
+    SentinelGroup(ProbeContext context, SuccessorGate gate) {
         this.context = context;
         this.seeds = context.deployment().seeds();
-        this.selector = Shards.newSelector(context);
+        this.selector = Shards.newSelector(context, (successor, ranBeside) -> gate.admits(successor.stream().map(MemberList::primary).filter(Objects::nonNull).distinct().toList(), ranBeside));
         seeds.forEach(this::add);
     }
 

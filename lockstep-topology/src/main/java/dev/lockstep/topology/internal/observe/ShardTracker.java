@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal.observe;
 
+import java.util.function.Predicate;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
@@ -70,6 +71,7 @@ final class ShardTracker {
     private final String name;
     private final ProbeContext context;
     private final Supplier<Diagnosis> diagnosis;
+private final Predicate<NodeProbe> admission;
     private final Map<NodeAddress, NodeProbe> members = new LinkedHashMap<>();
     private final long startedAtNanos;
     /** Detects replica addresses at which an unrelated server answers, as can happen with a cloud provider's internal addresses. */
@@ -81,7 +83,8 @@ final class ShardTracker {
 
     private @Nullable String primaryRunId;
 
-    private boolean hadReplicas;
+    private long answeredAtNanos;
+private boolean hadReplicas;
     /**
      * Whether another connection to the primary's address has reached a preferable primary, such as its successor, which the probe has not
      * reached yet.
@@ -90,8 +93,12 @@ final class ShardTracker {
     /** The client guarantees that do not hold, according to the last primary whose capabilities were detected. */
     private Map<Promise, UnkeptReason> unkeptPromises = Map.of();
 
-    /** @param diagnosis explains why the deployment has no primary, for the outage warning */
-    ShardTracker(String name, ProbeContext context, Supplier<Diagnosis> diagnosis) {
+    /**
+ * @param diagnosis explains why the deployment has no primary, for the outage warning
+ * @param admission whether a primary with another replication ID may succeed the accepted one
+ */
+    ShardTracker(String name, ProbeContext context, Supplier<Diagnosis> diagnosis, Predicate<NodeProbe> admission) {
+this.admission = admission;
         this.name = name;
         this.context = context;
         this.diagnosis = diagnosis;
@@ -212,11 +219,13 @@ final class ShardTracker {
                 processMayHaveChanged(),
                 formerProcessMayRemain());
         PrimaryDecision decision = PrimaryDecision.of(before, observations, nowNanos);
+if (!isAdmitted(before, decision.accepted())) { decision = new PrimaryDecision(before.asDemoted(), null, false); }
         accepted = decision.accepted();
         NodeProbe primary = hasReachablePrimary() ? members.get(accepted.writableAddress()) : null;
         if (primary != null) {
             ReplicationInfo info = primary.info();
             primaryRunId = primary.runId();
+answeredAtNanos = primary.state().polledAtNanos();
             seekingBetterPrimary = false;
             if (info != null && context.deployment().mode() == Deployment.Mode.STANDALONE) {
                 foreignServers.update(primary.state(), discoveredMembers(), context.histories());
@@ -228,7 +237,15 @@ final class ShardTracker {
         return !accepted.equals(before) && (decision.changeReason() != null || accepted.demoted() != before.demoted());
     }
 
-    /** The members whose addresses the user has not given. */
+    private boolean isAdmitted(AcceptedPrimary before, AcceptedPrimary after) {
+NodeProbe successor = members.get(after.primary());
+return successor == null || before.replicationId().isEmpty() || before.replicationId().equals(after.replicationId()) || admission.test(successor);
+}
+
+/** When the last poll was sent that an accepted primary answered. */
+long answeredAtNanos() { return answeredAtNanos; }
+
+/** The members whose addresses the user has not given. */
     private List<NodeState> discoveredMembers() {
         return members.values().stream()
                 .filter(probe -> !context.deployment().seeds().contains(probe.address()))
@@ -394,7 +411,10 @@ final class ShardTracker {
         return accepted.primary();
     }
 
-    String acceptedReplicationId() {
+    /** The process that last answered as the accepted primary. */
+@Nullable String primaryRunId() { return primaryRunId; }
+
+String acceptedReplicationId() {
         return accepted.replicationId();
     }
 

@@ -25,9 +25,9 @@ sealed interface Shards permits SingleShard, ClusterShards {
         return context.isCluster() ? new ClusterShards(context) : new SingleShard(context);
     }
 
-    static DeploymentSelector newSelector(ProbeContext context) {
+    static DeploymentSelector newSelector(ProbeContext context, DeploymentSelector.Admission admission) {
         return new DeploymentSelector(
-                context.purpose(), context.deployment().seeds(), context.connectTimeoutNanos(), warnings(context));
+                context.purpose(), context.deployment().seeds(), context.connectTimeoutNanos(), admission, warnings(context));
     }
 
     /** Logs the warnings about addresses that lead to another deployment. */
@@ -62,7 +62,10 @@ sealed interface Shards permits SingleShard, ClusterShards {
     /** Why no primary is verified. */
     Diagnosis diagnosis();
 
-    List<SentinelView> sentinels();
+    /** Why a primary that answers is not followed; usually empty. */
+String refusal();
+
+List<SentinelView> sentinels();
 
     /** The addresses at which sentinels or cluster nodes of another deployment answer. */
     List<NodeAddress> strayAddresses();

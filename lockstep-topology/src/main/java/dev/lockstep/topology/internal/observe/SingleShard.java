@@ -56,6 +56,7 @@ final class SingleShard implements Shards {
     private final @Nullable SentinelGroup sentinels;
 
     private final NodeProbes nodes;
+private final SuccessorGate gate;
     private final ShardTracker tracker;
     /** Opens test connections to notice that the seed leads to a newer primary while the old primary still replies. */
     private final AddressMoveDetector moveDetector;
@@ -66,7 +67,10 @@ final class SingleShard implements Shards {
     /** The run id of the process that answered last at each address. */
     private final Map<NodeAddress, String> runIdByAddress = new HashMap<>();
 
-    /** The replication ID of the reachable standalone primary; empty while there is none. */
+    /** The addresses other than seeds at which processes have answered, by run ID. The primary's outlasts its membership. */
+private final Map<String, NodeAddress> ownAddressByRunId = new HashMap<>();
+
+/** The replication ID of the reachable standalone primary; empty while there is none. */
     private String primaryReplicationId = "";
 
     /** When the primary last listed each hidden replica. It stays a member for a while, or its failure would go unnoticed. */
@@ -78,12 +82,13 @@ final class SingleShard implements Shards {
     SingleShard(ProbeContext context) {
         this.context = context;
         this.nodes = new NodeProbes(context);
-        Deployment deployment = context.deployment();
-        this.sentinels = deployment.mode() == Deployment.Mode.SENTINEL ? new SentinelGroup(context) : null;
+        this.gate = new SuccessorGate(context);
+Deployment deployment = context.deployment();
+this.sentinels = deployment.mode() == Deployment.Mode.SENTINEL ? new SentinelGroup(context, gate) : null;
         this.isolation = sentinels == null ? null : new IsolationMonitor(sentinels, context.aliases());
 String name = deployment.primaryName();
         this.tracker =
-                new ShardTracker(name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis);
+                new ShardTracker(name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis, this::admits);
         this.moveDetector = new AddressMoveDetector(context, this::onBetterPrimary);
         this.seedReconnector = new SeedReconnector(context, nodes);
         this.unrelatedSeeds = new UnrelatedSeedDetector(context.histories(), Shards.warnings(context));
@@ -115,7 +120,8 @@ String name = deployment.primaryName();
         boolean primaryUnflagged = sentinels != null && sentinels.isPrimaryUnflagged();
         boolean primaryChanged = tracker.decidePrimary(
                 namedPrimaries(), reporterCount(), primaryUnflagged, isDiscoveryComplete(nowNanos), nowNanos);
-        if (sentinels != null && tracker.isVerified()) {
+        gate.remember(List.of(tracker));
+if (sentinels != null && tracker.isVerified()) {
             sentinels.selector().commit();
         }
         NodeProbe accepted = nodes.get(tracker.acceptedAddress());
@@ -131,7 +137,13 @@ if (isolation == null) { detectUnrelatedSeeds(nowNanos); } else if (accepted != 
         return primaryChanged ? nowNanos : dueNanos;
     }
 
-    private void detectUnrelatedSeeds(long nowNanos) {
+    /** The group's own sentinels vouch for a server. */
+private boolean admits(NodeProbe primary) {
+String runId = primary.runId();
+return (sentinels != null && runId != null && sentinels.selector().isKnown(runId)) || gate.admits(primary, tracker.members());
+}
+
+private void detectUnrelatedSeeds(long nowNanos) {
         NodeProbe primary = nodes.get(tracker.acceptedAddress());
         for (NodeProbe probe : tracker.members()) {
             if (primary != null && probe != primary && isSeed(probe)) {
@@ -251,8 +263,17 @@ if (isolation == null) { detectUnrelatedSeeds(nowNanos); } else if (accepted != 
                 && address.equals(tracker.acceptedAddress())) {
             moveDetector.checkOtherConnection(address, info);
         }
-        nodes.onConnectionMismatch(address, isSuccessor || addressMoved, nowNanos);
-    }
+        // The probe's connection may be the last way to tell that the successor still answers.
+boolean staysWithSuccessor = addressMoved && info != null && address.equals(tracker.acceptedAddress()) && isReplacedPrimary(info) && !ownAddressByRunId.containsKey(tracker.primaryRunId());
+if (staysWithSuccessor) {
+gate.refuse("New connections to " + address + " reach a former primary, although the one that replaced it still answers. Correct the DNS record or the load balancer. To use the former primary and lose the writes since the failover, stop its successor");
+}
+nodes.onConnectionMismatch(address, isSuccessor || (addressMoved && !staysWithSuccessor), nowNanos);
+}
+
+private boolean isReplacedPrimary(ReplicationInfo info) {
+return tracker.hasReachablePrimary() && info.role() == Role.PRIMARY && context.histories().isDescendant(tracker.acceptedReplicationId(), info.position().replicationId());
+}
 
     /** The client guarantees that this shard cannot support, each with its reason. */
     @Override
@@ -270,11 +291,13 @@ if (isolation == null) { detectUnrelatedSeeds(nowNanos); } else if (accepted != 
                 runIdByAddress.remove(probe.address());
             } else {
                 runIdByAddress.put(probe.address(), runId);
+if (sentinels == null && !isSeed(probe)) { ownAddressByRunId.put(runId, probe.address()); }
                 canonicalByRunId.merge(
                         runId, probe.address(), (one, other) -> chooseCanonical(one, other, listedBySentinels));
             }
         }
         runIdByAddress.values().retainAll(canonicalByRunId.keySet());
+ownAddressByRunId.keySet().removeIf(runId -> !canonicalByRunId.containsKey(runId) && !runId.equals(tracker.primaryRunId()));
         Map<NodeAddress, NodeAddress> aliases = new HashMap<>();
         runIdByAddress.forEach((address, runId) -> {
             NodeAddress canonical = canonicalByRunId.get(runId);
@@ -316,7 +339,10 @@ if (isolation == null) { detectUnrelatedSeeds(nowNanos); } else if (accepted != 
         if (tracker.acceptedAddress() != null) {
             listed.add(tracker.acceptedAddress());
         }
-        ReplicationInfo info = primary == null || isForeign(primary) ? null : primary.info();
+        // The seed may have led back to a replaced primary, whose successor still answers at its own address.
+NodeAddress ownAddress = ownAddressByRunId.get(tracker.primaryRunId());
+if (ownAddress != null && !tracker.isVerified()) { listed.add(ownAddress); }
+ReplicationInfo info = primary == null || isForeign(primary) ? null : primary.info();
         String currentReplicationId = sentinels == null && authoritative && info != null
                 ? info.position().replicationId()
                 : "";
@@ -495,7 +521,10 @@ if (isolation == null) { detectUnrelatedSeeds(nowNanos); } else if (accepted != 
     }
 
     @Override
-    public List<SentinelView> sentinels() {
+public String refusal() { return gate.refusal(); }
+
+@Override
+public List<SentinelView> sentinels() {
         return sentinels == null ? List.of() : sentinels.views();
     }
 

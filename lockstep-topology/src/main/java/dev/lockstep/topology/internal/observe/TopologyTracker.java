@@ -114,7 +114,10 @@ public final class TopologyTracker {
         return isolatedPrimary;
     }
 
-    public Diagnosis diagnosis() {
+    /** Why a primary that answers is not followed; usually empty. Only for the watcher's thread. */
+public String refusal() { return shards.refusal(); }
+
+public Diagnosis diagnosis() {
         return shards.diagnosis();
     }
 

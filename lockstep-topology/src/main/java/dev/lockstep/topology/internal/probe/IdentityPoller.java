@@ -18,7 +18,7 @@ final class IdentityPoller {
     record Identity(
             @Nullable String runId,
             @Nullable String version,
-            @Nullable String mode) {
+            @Nullable String mode, long uptimeSeconds) {
 
         static Identity parse(@Nullable String infoServer) {
             InfoText text = new InfoText(infoServer == null ? "" : infoServer);
@@ -27,12 +27,13 @@ final class IdentityPoller {
             return new Identity(
                     runId == null || runId.isEmpty() ? null : runId,
                     Objects.toString(ServerVersion.ofAnyProduct(text), null),
-                    mode != null ? mode : text.field("server_mode")); // Valkey's name
+                    mode != null ? mode : text.field("server_mode"), // Valkey's name
+text.number("uptime_in_seconds", -1));
         }
     }
 
     private State state = State.UNIDENTIFIED;
-    private Identity identity = new Identity(null, null, null);
+    private Identity identity = Identity.parse(null);
     private int sameRunIdCount;
 
     State state() {

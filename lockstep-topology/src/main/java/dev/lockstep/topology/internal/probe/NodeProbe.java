@@ -99,6 +99,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
 
     private long statusPolledAtNanos;
     private long primarySinceNanos;
+private @Nullable Long startedAtNanos;
     /** Null until the process has replied as a primary, and in strict mode. */
     private @Nullable PrimaryCapabilities capabilities;
     /** Null while the node is not suspected. */
@@ -250,6 +251,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
 
     private void identify(Identity identity) {
         boolean sameProcess = identityPoller.onReply(identity);
+startedAtNanos = identity.uptimeSeconds() < 0 ? null : context.nanoClock().getAsLong() - Duration.ofSeconds(identity.uptimeSeconds()).toNanos();
         if (!sameProcess) {
             status = null;
         }
@@ -410,7 +412,10 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         return identityPoller.identity().runId();
     }
 
-    public boolean isSuspected() {
+    /** When the process has started; null if it does not tell. */
+public @Nullable Long startedAtNanos() { return startedAtNanos; }
+
+public boolean isSuspected() {
         return suspectedAtNanos != null;
     }
 

@@ -140,7 +140,7 @@ class TwoDeploymentsSequenceTest {
 
     /** Chains the decisions as the topology's thread does. */
     private abstract static class Watcher {
-        final DeploymentSelector selector = new DeploymentSelector(WatcherPurpose.CLIENT, SEEDS, 0, warning -> {});
+        final DeploymentSelector selector = new DeploymentSelector(WatcherPurpose.CLIENT, SEEDS, 0, (successor, ranBeside) -> true, warning -> {});
 
         boolean select(List<MemberList> lists, long nowNanos) {
             boolean switched =
