@@ -119,15 +119,6 @@ class EndpointsIT {
     }
 
     @Test
-    void aMissingPermissionForInfoStaysAnError() {
-        shared.first.command("ACL", "SETUSER", "typo", "on", ">secret", "~*", "+@all", "-info");
-
-        assertThatThrownBy(() -> Lockstep.connect("redis://typo:secret@127.0.0.1:" + shared.first.port()))
-                .isInstanceOf(TopologyException.class)
-                .hasMessageContaining("grant +info");
-    }
-
-    @Test
     void aProxyThatClosesTheConnectionAtACommandFailsOnlyThatCall() {
         LocalEndpoint proxy =
                 shared.endpoint(LocalEndpoint.like(EndpointKind.TWEMPROXY).closeAt("DBSIZE"), shared.first);

@@ -140,7 +140,10 @@ public final class SimulatedWatcher implements TopologySource {
     }
 
     @Override
-    public long reconnectDelayNanos() {
+public boolean expectsNoPrimary() { return observation.expectsNoPrimary(); }
+
+@Override
+public long reconnectDelayNanos() {
         return context.schedule().dialDelayNanos(Integer.MAX_VALUE, true);
     }
 

@@ -7,7 +7,6 @@ import dev.lockstep.spring.internal.config.ClientProperties;
 import dev.lockstep.spring.internal.config.FactoryDeployment;
 import dev.lockstep.spring.internal.config.MasterReplicaNodesProperty;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
-import dev.lockstep.spring.internal.config.ReplicaFactories;
 import dev.lockstep.spring.internal.connection.KeyEventSetting;
 import dev.lockstep.spring.internal.report.IgnoredSettings;
 import dev.lockstep.topology.Deployment;
@@ -72,7 +71,7 @@ final class FactoryReplacer
         factory.internals().initialConnection().await();
         // unkeptPromises() maps each guarantee that the endpoint cannot support to the reason.
         String reason = factory.lockstep().topology().unkeptPromises().get(Promise.DURABLE_WRITES);
-        if (reason != null) {
+        if (reason != null && !factory.lockstep().topology().isReplicaEndpoint()) {
             throw StartupFailures.of("lockstep.durability.replicas is " + durability.replicas() + ", but "
                     + factory.internals().deployment() + " would reject every write, because " + reason + " (see"
                     + " docs/reference/conditions.md). Remove the property, or use an endpoint that reports its replication"
@@ -88,11 +87,7 @@ final class FactoryReplacer
         LettuceConnectionFactory original = (LettuceConnectionFactory) bean;
         LockstepConnectionFactory replacement;
         try {
-            Deployment deployment = deploymentOf(original, name);
-            if (ReplicaFactories.detect(beans, name, deployment)) {
-                return bean;
-            }
-            replacement = createReplacement(original, name, deployment);
+            replacement = createReplacement(original, name, deploymentOf(original, name));
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(
                     StartupFailures.withAdvice(String.valueOf(e.getMessage())), e.getCause());

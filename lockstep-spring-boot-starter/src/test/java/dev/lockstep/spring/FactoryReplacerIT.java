@@ -97,9 +97,10 @@ class FactoryReplacerIT {
     }
 
     @Test
-    void anAdditionalFactoryForAReplicaStaysOnLettuce(CapturedOutput log) {
-        try (LocalDeployment group = LocalRedis.sentinel().start()) {
-            Applications.runner()
+    void anAdditionalFactoryForAReplicaReadsOnceItsServerIsUp(CapturedOutput log) { try (LocalDeployment group = LocalRedis.standalone().replicas(1).start()) {
+LocalServer replica = group.replicas().get(0);
+replica.kill();
+Applications.runner()
                     .withBean(
                             "writer",
                             LettuceConnectionFactory.class,
@@ -109,7 +110,7 @@ class FactoryReplacerIT {
                     .withBean(
                             "reader",
                             LettuceConnectionFactory.class,
-                            () -> factoryFor(group.replicas().get(0)))
+                            () -> factoryFor(replica))
                     .run(application -> {
                         var reader =
                                 new StringRedisTemplate(application.getBean("reader", LettuceConnectionFactory.class));
@@ -118,10 +119,11 @@ class FactoryReplacerIT {
                                 .opsForValue()
                                 .set("price", "70");
 
-                        await().until(() -> "70".equals(reader.opsForValue().get("price")));
+                        replica.restart();
+await().atMost(Duration.ofSeconds(60)).until(() -> "70".equals(reader.opsForValue().get("price")));
                         assertThat(application.getBeansOfType(LockstepConnectionFactory.class))
-                                .containsOnlyKeys("writer", "queue");
-                        assertThat(log).contains("reader: does not use Lockstep. Its server is a replica");
+                                .containsOnlyKeys("writer", "queue", "reader");
+                        assertThat(log).contains("the address leads to a replica");
                     });
         }
     }

@@ -19,7 +19,9 @@ public final class Topology {
     /** Where a range of slots begins and ends, and the shard that owns it. */
     private record OwnedRange(int first, int last, Shard shard) {}
 
-    private final long version;
+    private static final Message REPLICA_ENDPOINT = Message.of("topology.guarantee.replica");
+
+private final long version;
     private final List<Shard> shards;
     private final Map<Promise, String> unkeptPromises;
     private final Map<Promise, Message> unkeptPromiseMessages;
@@ -90,7 +92,15 @@ public final class Topology {
         return unkeptPromiseMessages;
     }
 
-    /** Those of the {@link #unkeptPromises()} whose reason is a missing ACL permission, rather than a limitation of the endpoint. */
+    /**
+ * <b>Internal:</b> Whether a client's address leads only to replicas, and stands in for the primary.
+ *
+ * @hidden
+ */
+@SuppressWarnings("InvalidBlockTag")
+public boolean isReplicaEndpoint() { return REPLICA_ENDPOINT.equals(unkeptPromiseMessages.get(Promise.DURABLE_WRITES)); }
+
+/** Those of the {@link #unkeptPromises()} whose reason is a missing ACL permission, rather than a limitation of the endpoint. */
     public Set<Promise> deniedPromises() {
         return denied;
     }

@@ -364,7 +364,15 @@ PollSchedule schedule = new ClientPollSchedule(
         return tracker.isolatedPrimary();
     }
 
-    /** The canonical address that the topology uses for a node, given its IP address or a host name that it announces. */
+    /**
+ * <b>Internal:</b> Whether a client's address leads only to replicas, and no failover is about to change that.
+ *
+ * @hidden
+ */
+@SuppressWarnings("InvalidBlockTag")
+public boolean expectsNoPrimary() { return tracker.expectsNoPrimary(); }
+
+/** The canonical address that the topology uses for a node, given its IP address or a host name that it announces. */
     public NodeAddress known(NodeAddress address) {
         return aliases.canonical(address);
     }

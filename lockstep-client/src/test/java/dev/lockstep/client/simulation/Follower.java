@@ -68,7 +68,7 @@ final class Follower {
         AsyncCommand<String, String, String> reply = new AsyncCommand<>(
                 new Command<>(CommandType.INFO, new StatusOutput<>(text), new CommandArgs<>(text).add(section)));
         socket.write(reply);
-        return ErrorReplies.nullIfUnsupported(reply);
+        return ErrorReplies.nullIfUnavailable(reply);
     }
 
     private void disconnect() {

@@ -179,24 +179,22 @@ public final class LinkOpener {
     }
 
     private static CompletableFuture<?> checkLoadedViaInfo(Connection connection) {
-        return send(connection, InternalCommands.text(CommandType.INFO, "persistence"))
-                .thenAccept(info -> {
-                    if (new InfoText(info).number("loading", 0) != 0) {
+        return ErrorReplies.nullIfUnavailable(send(connection, InternalCommands.text(CommandType.INFO, "persistence"))).thenAccept(info -> { if (info != null && new InfoText(info).number("loading", 0) != 0) {
                         throw new RedisLoadingException("LOADING the server is loading its data");
                     }
                 });
     }
 
     /** @param loaded the loading check, sent first, since a server's replication state is valid only once it has loaded its data */
-    private static CompletableFuture<Handshake> identify(
+    private CompletableFuture<Handshake> identify(
             NodeAddress address, Connection connection, CompletableFuture<?> loaded) {
-        var id = ErrorReplies.nullIfUnsupported(send(connection, InternalCommands.number(CommandType.CLIENT, "ID")));
+        var id = ErrorReplies.nullIfUnavailable(send(connection, InternalCommands.number(CommandType.CLIENT, "ID")));
         var server =
-                ErrorReplies.nullIfUnsupported(send(connection, InternalCommands.text(CommandType.INFO, "server")));
-        var replication = ErrorReplies.nullIfUnsupported(
+                ErrorReplies.nullIfUnavailable(send(connection, InternalCommands.text(CommandType.INFO, "server")));
+        var replication = ErrorReplies.nullIfUnavailable(
                 send(connection, InternalCommands.text(CommandType.INFO, "replication")));
         return CompletableFuture.allOf(loaded, id, server, replication).thenCompose(done -> {
-            ReachedServer reachedServer = ReachedServer.of(address, server.join(), replication.join());
+            ReachedServer reachedServer = ReachedServer.of(address, server.join(), replication.join()).asSeenIn(environment.topology().current());
             Long clientId = id.join();
             if (clientId == null || reachedServer.runId() == null) {
                 return CompletableFuture.completedFuture(new Handshake(connection, reachedServer, null));

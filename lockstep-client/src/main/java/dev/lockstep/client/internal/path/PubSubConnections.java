@@ -197,10 +197,10 @@ public final class PubSubConnections {
         if (!deployment.supportsHandshake()) {
             return CompletableFuture.completedFuture(ReachedServer.of(address, null, null));
         }
-        return ErrorReplies.nullIfUnsupported(connection.info("server"))
+        return ErrorReplies.nullIfUnavailable(connection.info("server"))
                 .thenCombine(
-                        ErrorReplies.nullIfUnsupported(connection.info("replication")),
-                        (server, replication) -> ReachedServer.of(address, server, replication));
+                        ErrorReplies.nullIfUnavailable(connection.info("replication")),
+                        (server, replication) -> ReachedServer.of(address, server, replication).asSeenIn(core.environment.topology().current()));
     }
 
     /**

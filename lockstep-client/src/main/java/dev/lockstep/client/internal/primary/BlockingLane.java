@@ -240,7 +240,7 @@ public final class BlockingLane implements CallDestination {
                 release(link);
             }
             String error = attempt.error();
-            if (Redirect.isNotPrimaryError(error) || (error != null && error.startsWith("UNBLOCKED"))) {
+            if (shard.awaitsPrimaryAfter(error, link.address) || (error != null && error.startsWith("UNBLOCKED"))) {
                 shard.requestProbe(link.address, String.valueOf(error));
                 retry(call);
                 return;

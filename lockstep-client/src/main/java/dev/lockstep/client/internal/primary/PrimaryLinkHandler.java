@@ -246,7 +246,7 @@ final class PrimaryLinkHandler implements NodeLink.Handler, Attempt.Callback {
     }
 
     private ReplyKind classify(Attempt attempt, Call call, @Nullable String error, @Nullable Redirect redirect) {
-        if (Redirect.isNotPrimaryError(error)) {
+        if (shard.awaitsPrimaryAfter(error, attempt.link.address)) {
             return ReplyKind.NOT_PRIMARY;
         }
         if (redirect == null) {

@@ -59,7 +59,10 @@ public interface TopologySource {
         return null;
     }
 
-    /** The delay between connection attempts that keeps this client within its share of a server's load. */
+    /** Whether the address leads only to replicas, and no failover is about to change that. */
+default boolean expectsNoPrimary() { return false; }
+
+/** The delay between connection attempts that keeps this client within its share of a server's load. */
     long reconnectDelayNanos();
 
     /** The same for polls of replication offsets. */
@@ -98,7 +101,10 @@ public interface TopologySource {
         }
 
         @Override
-        public long reconnectDelayNanos() {
+public boolean expectsNoPrimary() { return watcher.expectsNoPrimary(); }
+
+@Override
+public long reconnectDelayNanos() {
             return watcher.dialPause();
         }
 

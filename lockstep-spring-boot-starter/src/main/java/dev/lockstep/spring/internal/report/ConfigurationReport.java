@@ -6,7 +6,6 @@ import dev.lockstep.spring.internal.EffectiveSettings;
 import dev.lockstep.spring.internal.config.ClientProperties;
 import dev.lockstep.spring.internal.config.Preset;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
-import dev.lockstep.spring.internal.config.ReplicaFactories;
 import dev.lockstep.spring.internal.reflect.PrivateField;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -151,10 +150,6 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         Class<?> type = beans.getType(name, false);
         if (type == null || (!created && type.isAssignableFrom(LettuceConnectionFactory.class))) {
             return new FactoryStatus("not created yet", false);
-        }
-        if (ReplicaFactories.wasDetected(beans, name)) {
-            return FactoryStatus.bypassing("Its server is a replica, so its reads may be stale. To read your own writes"
-                    + " from replicas, use the main factory instead; see docs/guides/replica-reads.md");
         }
         if (RedissonConfiguration.isReplaced(type, beans)) {
             String obstacle = created

@@ -74,7 +74,10 @@ List<SentinelView> sentinels();
     @Nullable
     FailoverTiming failoverTiming();
 
-    /** The primary, if sentinels behind a network partition may have replaced it; else null. */
+    /** Whether the address leads to replicas, and no failover is about to change that. */
+default boolean expectsNoPrimary() { return false; }
+
+/** The primary, if sentinels behind a network partition may have replaced it; else null. */
     default @Nullable NodeAddress isolatedPrimary() {
         return null;
     }

@@ -1,5 +1,7 @@
 package dev.lockstep.topology.internal.observe;
 
+import java.util.Objects;
+import dev.lockstep.topology.internal.decide.WatcherPurpose;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.FailoverTiming;
 import dev.lockstep.topology.Message;
@@ -57,6 +59,7 @@ final class SingleShard implements Shards {
 
     private final NodeProbes nodes;
 private final SuccessorGate gate;
+private final ReplicaEndpoint replicaEndpoint;
     private final ShardTracker tracker;
     /** Opens test connections to notice that the seed leads to a newer primary while the old primary still replies. */
     private final AddressMoveDetector moveDetector;
@@ -83,6 +86,7 @@ private final Map<String, NodeAddress> ownAddressByRunId = new HashMap<>();
         this.context = context;
         this.nodes = new NodeProbes(context);
         this.gate = new SuccessorGate(context);
+this.replicaEndpoint = new ReplicaEndpoint(context.nanoClock().getAsLong());
 Deployment deployment = context.deployment();
 this.sentinels = deployment.mode() == Deployment.Mode.SENTINEL ? new SentinelGroup(context, gate) : null;
         this.isolation = sentinels == null ? null : new IsolationMonitor(sentinels, context.aliases());
@@ -109,7 +113,9 @@ String name = deployment.primaryName();
                 .filter(probe ->
                         context.aliases().canonical(probe.address()).equals(probe.address()) && !isForeign(probe))
                 .toList());
-        dueNanos = Math.min(dueNanos, tracker.pollMembers(nowNanos));
+        replicaEndpoint.update(onlySeedWithoutPrimary(), nowNanos);
+if (replicaEndpoint.isServing()) { return pollReplicaEndpoint(nowNanos); }
+dueNanos = Math.min(dueNanos, tracker.pollMembers(nowNanos));
         // An alias among the seeds and a foreign server are polled too, since their addresses may be repointed.
         for (NodeProbe probe : nodes.all()) {
             if ((isSeed(probe) || isForeign(probe)) && !tracker.members().contains(probe)) {
@@ -120,7 +126,8 @@ String name = deployment.primaryName();
         boolean primaryUnflagged = sentinels != null && sentinels.isPrimaryUnflagged();
         boolean primaryChanged = tracker.decidePrimary(
                 namedPrimaries(), reporterCount(), primaryUnflagged, isDiscoveryComplete(nowNanos), nowNanos);
-        gate.remember(List.of(tracker));
+        replicaEndpoint.update(onlySeedWithoutPrimary(), nowNanos);
+gate.remember(List.of(tracker));
 if (sentinels != null && tracker.isVerified()) {
             sentinels.selector().commit();
         }
@@ -137,7 +144,23 @@ if (isolation == null) { detectUnrelatedSeeds(nowNanos); } else if (accepted != 
         return primaryChanged ? nowNanos : dueNanos;
     }
 
-    /** The group's own sentinels vouch for a server. */
+    /** The address of a client that has just one, until a primary is accepted; else null. */
+private @Nullable NodeProbe onlySeedWithoutPrimary() {
+List<NodeAddress> seeds = context.deployment().seeds();
+boolean applies = context.purpose() == WatcherPurpose.CLIENT && sentinels == null && seeds.size() == 1;
+return applies && tracker.acceptedAddress() == null ? nodes.get(seeds.get(0)) : null;
+}
+
+/** That is no outage, so the polls are the usual ones. */
+private long pollReplicaEndpoint(long nowNanos) {
+NodeProbe seed = Objects.requireNonNull(onlySeedWithoutPrimary());
+return Math.min(seed.poll(nowNanos, context.healthyIntervalNanos(), /* failoverSuspected= */ false), nodes.redial(probe -> !replicaEndpoint.isSettled(), nowNanos));
+}
+
+@Override
+public boolean expectsNoPrimary() { return replicaEndpoint.isSettled(); }
+
+/** The group's own sentinels vouch for a server. */
 private boolean admits(NodeProbe primary) {
 String runId = primary.runId();
 return (sentinels != null && runId != null && sentinels.selector().isKnown(runId)) || gate.admits(primary, tracker.members());
@@ -278,7 +301,7 @@ return tracker.hasReachablePrimary() && info.role() == Role.PRIMARY && context.h
     /** The client guarantees that this shard cannot support, each with its reason. */
     @Override
     public Map<Promise, UnkeptReason> unkeptPromises() {
-        return tracker.unkeptPromises();
+        return replicaEndpoint.isDetected() ? ReplicaEndpoint.unkeptPromises() : tracker.unkeptPromises();
     }
 
     /** Treats addresses that answer with one run id, such as a host name and an IP address, as one node. */
@@ -480,6 +503,9 @@ ReplicationInfo info = primary == null || isForeign(primary) ? null : primary.in
     @Override
     public void suspect(NodeAddress address, String reason, long nowNanos) {
         tracker.suspect(address, reason, nowNanos);
+if (replicaEndpoint.isServing()) {
+nodes.onAddressMoved(address, nowNanos); // it may lead to a primary by now
+}
         if (sentinels != null && address.equals(tracker.acceptedAddress())) {
             sentinels.pollNow();
         }
@@ -487,7 +513,7 @@ ReplicationInfo info = primary == null || isForeign(primary) ? null : primary.in
 
     @Override
     public List<Shard> shards() {
-        Shard shard = tracker.toShard(List.of(SlotRange.ALL));
+        Shard shard = replicaEndpoint.standIn(tracker.toShard(List.of(SlotRange.ALL)));
         if (hiddenReplicaListedAtNanos.isEmpty() || !tracker.hasReachablePrimary()) {
             return List.of(shard);
         }
@@ -508,7 +534,7 @@ ReplicationInfo info = primary == null || isForeign(primary) ? null : primary.in
 
     @Override
     public boolean isVerified(long nowNanos) {
-        return tracker.isVerified();
+        return tracker.isVerified() || replicaEndpoint.isDetected();
     }
 
     @Override

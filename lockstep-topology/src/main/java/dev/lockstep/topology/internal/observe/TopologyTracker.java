@@ -81,7 +81,9 @@ public final class TopologyTracker {
     /** A primary that the sentinels may have replaced behind a network partition; normally null. */
     private volatile @Nullable NodeAddress isolatedPrimary;
 
-    public TopologyTracker(ProbeContext context, Listener listener) {
+    private volatile boolean expectsNoPrimary;
+
+public TopologyTracker(ProbeContext context, Listener listener) {
         this.context = context;
         this.listener = listener;
         this.shards = Shards.of(context);
@@ -116,6 +118,8 @@ public final class TopologyTracker {
 
     /** Why a primary that answers is not followed; usually empty. Only for the watcher's thread. */
 public String refusal() { return shards.refusal(); }
+
+public boolean expectsNoPrimary() { return expectsNoPrimary; }
 
 public Diagnosis diagnosis() {
         return shards.diagnosis();
@@ -259,6 +263,7 @@ public Diagnosis diagnosis() {
         sentinels = shards.sentinels();
         strayAddresses = shards.strayAddresses();
         failoverTiming = shards.failoverTiming();
+expectsNoPrimary = shards.expectsNoPrimary();
         Topology before = current;
         List<Shard> latestShards = shards.shards();
         TopologyStructure newStructure = TopologyStructure.of(latestShards);

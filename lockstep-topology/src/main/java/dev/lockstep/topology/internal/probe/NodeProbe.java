@@ -105,7 +105,11 @@ private @Nullable Long startedAtNanos;
     /** Null while the node is not suspected. */
     private @Nullable Long suspectedAtNanos;
 
-    private boolean promotable = true;
+    /** Replaced with the connection, so that a new permission is noticed. */
+private InfoSections infoSections;
+
+private int replicaConnectionCount;
+private boolean promotable = true;
     private volatile @Nullable Duration nodeTimeout;
 
     public NodeProbe(NodeAddress address, ProbeContext context) {
@@ -120,7 +124,8 @@ private @Nullable Long startedAtNanos;
                 context.isStrict(),
                 schedule.readsNodeTimeout(),
                 schedule.reportListener() != null);
-        this.slotMapPoller = new SlotMapPoller(address, context);
+        this.infoSections = new InfoSections(context.purpose());
+this.slotMapPoller = new SlotMapPoller(address, context);
         DataListener listener = schedule.dataListener();
         this.keyspacePoller = listener == null ? null : new KeyspacePoller(address, listener);
     }
@@ -128,7 +133,8 @@ private @Nullable Long startedAtNanos;
     @Override
     public void onConnected(StatefulRedisConnection<String, String> connection) {
         super.onConnected(connection);
-        identityPoller.onConnected();
+        infoSections = new InfoSections(context.purpose());
+identityPoller.onConnected();
         slotMapPoller.onConnected();
     }
 
@@ -180,11 +186,11 @@ private @Nullable Long startedAtNanos;
             switch (query) {
                 case NODE_TIMEOUT -> readNodeTimeout(commands);
                 case PING -> texts.put(query, ping(commands));
-                case REPLICATION -> texts.put(query, fetchInfoSection(commands, "replication"));
-                case SERVER -> texts.put(query, fetchInfoSection(commands, "server"));
+                case REPLICATION -> texts.put(query, infoSections.fetch(commands, "replication"));
+                case SERVER -> texts.put(query, infoSections.fetch(commands, "server"));
                 case CLIENTS -> {
                     clientCountPoller.onSent(nowNanos, isPrimary());
-                    texts.put(query, fetchInfoSection(commands, "clients"));
+                    texts.put(query, infoSections.fetch(commands, "clients"));
                 }
                 case PERSISTENCE -> texts.put(query, AdminConnection.dispatchForText(commands, "INFO", "persistence"));
                 case KEYSPACE -> {
@@ -213,13 +219,6 @@ private @Nullable Long startedAtNanos;
                         nodeTimeout = FailoverEstimates.parseMillis(settings.get(FailoverEstimates.NODE_TIMEOUT)));
     }
 
-    /** Fetches a section of INFO. Yields null if the endpoint does not support it, except in strict mode, where that fails. */
-    private CompletableFuture<@Nullable String> fetchInfoSection(
-            RedisAsyncCommands<String, String> commands, String section) {
-        CompletableFuture<String> reply = AdminConnection.dispatchForText(commands, "INFO", section);
-        return context.isStrict() ? reply.thenApply(text -> text) : ErrorReplies.nullIfUnsupported(reply);
-    }
-
     @Override
     void onReply(PollResult result) {
         if (result.texts().containsKey(Query.SERVER)) {
@@ -241,7 +240,8 @@ private @Nullable Long startedAtNanos;
                 slotMapPoller.onReply(slotMap, polledAtNanos());
             }
             updateStatus(parseStatus(result.text(Query.REPLICATION)));
-            updateConnectionCount(result.text(Query.CLIENTS));
+            if (result.texts().containsKey(Query.SERVER)) { replicaConnectionCount = isReplica() ? replicaConnectionCount + 1 : 0; }
+updateConnectionCount(result.text(Query.CLIENTS));
             publishKeyspace(result.text(Query.KEYSPACE));
             publishReport(Objects.toString(result.text(Query.PERSISTENCE), ""));
         } catch (IllegalArgumentException e) {
@@ -425,7 +425,7 @@ public boolean isSuspected() {
 
     /** The client guarantees that do not hold with this node as the primary; null until its capabilities are known. */
     public @Nullable Map<Promise, UnkeptReason> unkeptPromises() {
-        return capabilities == null ? null : capabilities.unkeptPromises(info() != null);
+        return capabilities == null ? null : capabilities.unkeptPromises(info() != null, infoSections.isForbidden());
     }
 
     /** The node's {@code connected_clients} when its shard was last healthy. */
@@ -442,7 +442,10 @@ public boolean isSuspected() {
         return hasReachedSameProcess(CONNECTIONS_TO_CONFIRM_SINGLE_SERVER);
     }
 
-    public void resetSameProcessCount() {
+    /** Whether so many consecutive connections have reached a replica that the address is unlikely to lead to a primary too. */
+public boolean leadsOnlyToReplicas() { return isReplica() && replicaConnectionCount >= CONNECTIONS_TO_CONFIRM_SINGLE_SERVER; }
+
+public void resetSameProcessCount() {
         identityPoller.resetSameRunIdCount();
     }
 

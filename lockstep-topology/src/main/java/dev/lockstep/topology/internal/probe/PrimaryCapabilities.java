@@ -29,7 +29,8 @@ record PrimaryCapabilities(
 
     private static final UnkeptReason NO_HISTORY_REASON =
             UnkeptReason.limitation(Message.of("topology.guarantee.no-replication-id"));
-    private static final UnkeptReason DATA_ONLY_REASON =
+    private static final UnkeptReason INFO_FORBIDDEN_REASON = UnkeptReason.missingPermission(Message.of("topology.guarantee.info-forbidden"));
+private static final UnkeptReason DATA_ONLY_REASON =
             UnkeptReason.limitation(Message.of("topology.guarantee.no-handshake"));
 
     /** For an endpoint that accepts only PING and data commands. */
@@ -99,10 +100,10 @@ record PrimaryCapabilities(
     }
 
     /** The client guarantees that do not hold with this primary, each with its reason. */
-    Map<Promise, UnkeptReason> unkeptPromises(boolean hasReplicationId) {
+    Map<Promise, UnkeptReason> unkeptPromises(boolean hasReplicationId, boolean infoForbidden) {
         Map<Promise, UnkeptReason> unkept = new EnumMap<>(Promise.class);
         if (noFencingReason != null) {
-            unkept.put(Promise.NO_LATE_WRITE, noFencingReason);
+            unkept.put(Promise.NO_LATE_WRITE, infoForbidden ? INFO_FORBIDDEN_REASON : noFencingReason);
         }
         if (noTrackingReason != null) {
             unkept.put(Promise.NEAR_CACHE, noTrackingReason);
@@ -114,7 +115,7 @@ record PrimaryCapabilities(
                             Promise.DURABLE_WRITES,
                             Promise.REPLICA_READS,
                             Promise.DATABASE_CACHE)
-                    .forEach(promise -> unkept.put(promise, NO_HISTORY_REASON));
+                    .forEach(promise -> unkept.put(promise, infoForbidden ? INFO_FORBIDDEN_REASON : NO_HISTORY_REASON));
         }
         return unkept;
     }
