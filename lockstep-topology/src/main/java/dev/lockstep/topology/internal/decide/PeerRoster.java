@@ -38,7 +38,8 @@ public final class PeerRoster {
     /** When each counted sentinel was last heard from, by this process or by a sentinel that answers. */
     private final Map<String, Long> heardAtNanos = new HashMap<>();
 
-    private final Set<String> replacedIds = new HashSet<>();
+    /** Kept even if no report lists them, since a sentinel that returns may. Grows by one entry per replaced pod. */
+private final Set<String> replacedIds = new HashSet<>();
     private final Map<NodeAddress, Long> replicaSeenAtNanos = new HashMap<>();
 
     /** The most sentinels that were in contact at once, since all counted ones last were. */
@@ -84,7 +85,6 @@ public final class PeerRoster {
     }
 
     private void updateSentinels(Map<String, Long> listed, Set<String> inContact, List<Report> reports) {
-        replacedIds.retainAll(listed.keySet());
         replacedIds.removeAll(inContact);
         heardAtNanos.clear();
         heardAtNanos.putAll(listed);
