@@ -72,7 +72,8 @@ class AnotherDeploymentIT {
             theirs = start();
             ownerOfTheirKey().command("SET", "b", "theirs");
             long seconds = kind.equals("redis") ? 35 : 7;
-            await().atMost(BOUND).until(() -> (Long) ownerOfTheirKey().command("OBJECT", "IDLETIME", "b") > seconds);
+            // An idle client would poll seldom, and so know less exactly when its servers last answered.
+await().atMost(BOUND).until(() -> read() != null && (Long) ownerOfTheirKey().command("OBJECT", "IDLETIME", "b") > seconds);
         }
 
         void endOurs() {

@@ -29,8 +29,8 @@ final class ReplacedPods {
     private static final int DOWN_AFTER_SECONDS = 10;
     private static final int MAX_LINK_DOWN_SECONDS = 10 * DOWN_AFTER_SECONDS;
 
-    /** A hello counts for five seconds, and the detector waits for one more. */
-    private static final int NOTICE_SECONDS = 2;
+    /** Sentinels that were cut off earlier can promote a replica as soon as it joins them. */
+private static final int NOTICE_SECONDS = DOWN_AFTER_SECONDS + 2;
 
     private static final class Pod {
         final NodeAddress address;
@@ -65,8 +65,13 @@ final class ReplacedPods {
     private PeerRoster roster = new PeerRoster();
     private IsolationDetector detector = new IsolationDetector(PRIMARY, 0);
     private int reachableSentinels = Integer.MAX_VALUE;
-    private long now;
-    private int secondsOfPossibleFailover;
+    
+/** Stays on the near side while pods are replaced in a partition. New sentinels alone could not tell that there is a far side. */
+private Pod witness;
+
+private long now;
+    private List<Pod> lastAnswered = List.of();
+private int secondsOfPossibleFailover;
     private String broken;
 
     ReplacedPods(long seed) {
@@ -127,13 +132,13 @@ final class ReplacedPods {
         return choices.get(random.nextInt(choices.size()));
     }
 
-    /** A new pod has a new address and no state. If all that knew the far side were replaced, nobody could tell that there is one. */
+    /** A new pod has a new address and no state. */
     private void replacePod() {
-        List<Pod> sentinels = nearSentinels();
         List<Pod> replicas = pods(pod -> !pod.isSentinel && pod.isNear());
         List<Pod> ended = new ArrayList<>();
         boolean partitioned = pods.stream().anyMatch(pod -> pod.far);
-        List<Pod> replaceable = partitioned ? sentinels.stream().skip(1).toList() : sentinels;
+        if (partitioned && witness == null) { witness = nearSentinels().stream().findFirst().orElse(null); }
+List<Pod> replaceable = nearSentinels().stream().filter(pod -> pod != witness).toList();
         if (!replaceable.isEmpty() && random.nextInt(4) > 0) {
             ended.add(anyOf(replaceable));
         }
@@ -148,7 +153,7 @@ final class ReplacedPods {
 
     private void cutOff() {
         for (Pod pod : pods(Pod::isNear)) {
-            if (random.nextInt(4) == 0) {
+            if (random.nextInt(4) == 0 && pod != witness) {
                 say(pod + " is cut off");
                 pod.far = true;
             }
@@ -158,6 +163,7 @@ final class ReplacedPods {
     private void heal() {
         say("the partition ends");
         pods.forEach(pod -> pod.far = false);
+witness = null;
     }
 
     private void restartClient() {
@@ -226,7 +232,9 @@ final class ReplacedPods {
 
     private boolean isIsolatedForClient() {
         Duration downAfter = Duration.ofSeconds(DOWN_AFTER_SECONDS);
-        Long confirmedAtNanos = roster.update(nearSentinels().stream().limit(reachableSentinels).map(this::reportOf).toList(), PRIMARY);
+        List<Pod> answering = nearSentinels().stream().limit(reachableSentinels).toList();
+lastAnswered = answering.isEmpty() ? lastAnswered : answering;
+Long confirmedAtNanos = roster.update(answering.stream().map(this::reportOf).toList(), PRIMARY);
         boolean replicasConfirm = true;
         for (Pod replica : pods(pod -> !pod.isSentinel)) {
             if (replica.isNear()) {
@@ -238,9 +246,9 @@ final class ReplacedPods {
         return detector.update(confirmedAtNanos, replicasConfirm ? Duration.ZERO : null, downAfter, nanos(now));
     }
 
-    /** By the last report of any sentinel. */
+    /** While no sentinel answers, the last reports stand. */
     private boolean isListed(Pod replica) {
-        return pods.stream().anyMatch(pod -> !pod.dead && pod.heardAt.containsKey(replica));
+        return lastAnswered.stream().anyMatch(pod -> pod.heardAt.containsKey(replica));
     }
 
     private PeerRoster.Report reportOf(Pod sentinel) {

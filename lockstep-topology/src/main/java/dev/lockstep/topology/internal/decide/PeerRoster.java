@@ -94,9 +94,8 @@ private final Set<String> replacedIds = new HashSet<>();
             groupSize = inContact.size();
         }
         groupSize = Math.max(groupSize, inContact.size());
-        boolean mayBeMinority =
-                2 * inContact.size() < heardAtNanos.size() && (sawWholeGroup || inContact.size() < USUAL_GROUP_SIZE);
-        if (mayBeMinority) {
+        boolean isMajority = sawWholeGroup ? 2 * inContact.size() > groupSize : inContact.size() >= USUAL_GROUP_SIZE;
+if (!isMajority && 2 * inContact.size() < heardAtNanos.size()) {
             return;
         }
         // A new sentinel takes the place of the one that fell silent last.

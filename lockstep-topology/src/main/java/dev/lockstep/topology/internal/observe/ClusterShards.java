@@ -115,7 +115,7 @@ return Objects.requireNonNull(reporter.slotMap()).nodes().stream().filter(Cluste
                 selector.commit();
             }
         }
-        gate.remember(trackersByShard.values());
+        gate.remember(trackersByShard.values(), List.of());
 // While no slot has an owner, reconnect to the seeds (the addresses in the URI), which may lead to another
         // node next time.
         dueNanos = Math.min(

@@ -127,7 +127,7 @@ dueNanos = Math.min(dueNanos, tracker.pollMembers(nowNanos));
         boolean primaryChanged = tracker.decidePrimary(
                 namedPrimaries(), reporterCount(), primaryUnflagged, isDiscoveryComplete(nowNanos), nowNanos);
         replicaEndpoint.update(onlySeedWithoutPrimary(), nowNanos);
-gate.remember(List.of(tracker));
+gate.remember(List.of(tracker), sentinels == null ? List.of() : sentinels.probes());
 if (sentinels != null && tracker.isVerified()) {
             sentinels.selector().commit();
         }

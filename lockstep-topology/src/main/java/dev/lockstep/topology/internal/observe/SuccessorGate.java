@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal.observe;
 
+import dev.lockstep.topology.internal.probe.SentinelProbe;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.CutOverMarks;
@@ -55,6 +56,7 @@ final class SuccessorGate {
     private final Set<String> ownRunIds = new HashSet<>();
 
     private final Set<String> ownReplicationIds = new HashSet<>();
+private final Set<NodeAddress> ownAddresses = new HashSet<>();
 
     /** The processes that have shown older data. A later sample may miss it. */
     private final Set<String> strangerRunIds = new HashSet<>();
@@ -65,19 +67,22 @@ final class SuccessorGate {
 
     SuccessorGate(ProbeContext context) {
         this.context = context;
+ownAddresses.addAll(context.deployment().seeds());
     }
 
     /** Records the servers of the deployment that is followed now. */
-    void remember(Collection<ShardTracker> trackers) {
-        shards = trackers;
+    void remember(Collection<ShardTracker> trackers, List<SentinelProbe> sentinels) {
+shards = trackers;
         for (ShardTracker shard : trackers) {
             String replicationId = shard.acceptedReplicationId();
             if (shard.hasReachablePrimary() && !replicationId.isEmpty()) {
                 ownReplicationIds.add(replicationId);
+sentinels.forEach(sentinel -> ownAddresses.add(sentinel.address()));
                 for (NodeProbe member : shard.members()) {
                     String runId = member.runId();
                     if (runId != null && replicationId.equals(member.state().replicationId())) {
                         ownRunIds.add(runId);
+ownAddresses.add(member.address());
                     }
                 }
             }
@@ -185,12 +190,8 @@ final class SuccessorGate {
     }
 
     private boolean namesOwnAddress(String mark) {
-        List<String> own = Stream.concat(
-                        context.deployment().seeds().stream(),
-                        shards.stream().flatMap(shard -> shard.members().stream()).map(NodeProbe::address))
-                .map(NodeAddress::toString)
-                .toList();
-        return !Collections.disjoint(own, List.of(mark.split("[ /@,?#]", -1)));
+List<String> words = List.of(mark.split("[ /@,?#]", -1));
+return ownAddresses.stream().map(NodeAddress::toString).anyMatch(words::contains);
     }
 
     /** Records why calls wait although a primary answers, and logs each new reason. */
