@@ -1,6 +1,5 @@
 package dev.lockstep.client;
 
-import dev.lockstep.topology.internal.IsolationAdvice;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.PubSubConnections;
 import dev.lockstep.client.internal.route.PreferenceCheck;
@@ -20,6 +19,7 @@ import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.IsolationAdvice;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.protocol.ProtocolVersion;
 import io.lettuce.core.resource.ClientResources;
@@ -212,8 +212,8 @@ final class ClientRuntime {
                     deployment.primaryName(),
                     isolation,
                     deployment.holdWhenIsolated()
-? "Calls are held until the primary is confirmed. " + IsolationAdvice.WAY_OUT
-: "Meanwhile, reads may be stale and writes may be lost");
+                            ? "Calls are held until the primary is confirmed. " + IsolationAdvice.WAY_OUT
+                            : "Meanwhile, reads may be stale and writes may be lost");
         } else if (isolation == null && isolationLogged) {
             log.info("Shard {} has a confirmed primary again", deployment.primaryName());
         }

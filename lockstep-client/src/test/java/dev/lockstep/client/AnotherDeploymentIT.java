@@ -1,6 +1,5 @@
 package dev.lockstep.client;
 
-import dev.lockstep.topology.Node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -10,19 +9,14 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.internal.CutOverMarks;
-import io.lettuce.core.RedisReadOnlyException;
-import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import java.time.Duration;
-import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import dev.lockstep.local.internal.log.LogLines;
 
 /** The address of a running client leads to servers that it does not know. */
 @Tag("long")
@@ -73,7 +67,9 @@ class AnotherDeploymentIT {
             ownerOfTheirKey().command("SET", "b", "theirs");
             long seconds = kind.equals("redis") ? 35 : 7;
             // An idle client would poll seldom, and so know less exactly when its servers last answered.
-await().atMost(BOUND).until(() -> read() != null && (Long) ownerOfTheirKey().command("OBJECT", "IDLETIME", "b") > seconds);
+            await().atMost(BOUND)
+                    .until(() ->
+                            read() != null && (Long) ownerOfTheirKey().command("OBJECT", "IDLETIME", "b") > seconds);
         }
 
         void endOurs() {
@@ -102,16 +98,23 @@ await().atMost(BOUND).until(() -> read() != null && (Long) ownerOfTheirKey().com
             move.startStranger();
             LocalServer marks = move.owner(move.theirs, 0);
             marks.command("HSET", CutOverMarks.KEY, "other", "2026-01-01T00:00:00Z  redis://elsewhere:6379 replid=abc");
-            String replicationId = move.cache.topology().shards().get(0).primary().position().replicationId();
+            String replicationId =
+                    move.cache.topology().shards().get(0).primary().position().replicationId();
             move.address.moveTo(move.seedOf(move.theirs));
             move.endOurs();
 
-            await().atMost(BOUND).untilAsserted(() -> assertThat(move.cache.problem()).contains("another deployment"));
-            assertThatThrownBy(() -> move.cache.primary().within(Duration.ofSeconds(3)).sync().set("b", "ours"))
+            await().atMost(BOUND)
+                    .untilAsserted(() -> assertThat(move.cache.problem()).contains("another deployment"));
+            assertThatThrownBy(() -> move.cache
+                            .primary()
+                            .within(Duration.ofSeconds(3))
+                            .sync()
+                            .set("b", "ours"))
                     .isInstanceOf(NoPrimaryException.class)
                     .hasMessageContainingAll("another deployment", "restart this process");
 
-            marks.command("HSET", CutOverMarks.KEY, "all", "2026-01-01T00:00:00Z  redis://old:6379 replid=" + replicationId);
+            marks.command(
+                    "HSET", CutOverMarks.KEY, "all", "2026-01-01T00:00:00Z  redis://old:6379 replid=" + replicationId);
             assertThat(move.read()).isEqualTo("theirs");
         }
     }
@@ -179,7 +182,10 @@ await().atMost(BOUND).until(() -> read() != null && (Long) ownerOfTheirKey().com
             endpoint.moveTo(service.first);
             service.replicas.get(0).command("CLIENT", "KILL", "ID", String.valueOf(link));
 
-            assertThatThrownBy(() -> cache.primary().within(Duration.ofSeconds(14)).sync().get("key"))
+            assertThatThrownBy(() -> cache.primary()
+                            .within(Duration.ofSeconds(14))
+                            .sync()
+                            .get("key"))
                     .hasMessageContaining("reach a former primary");
             service.replicas.get(0).kill();
             assertThat(cache.primary().within(BOUND).sync().get("key")).isEqualTo("old");
@@ -189,7 +195,9 @@ await().atMost(BOUND).until(() -> read() != null && (Long) ownerOfTheirKey().com
     private static Lockstep afterFailover(Service service, LocalEndpoint endpoint) {
         Lockstep cache = service.connect(endpoint);
         cache.primary().sync().set("key", "old");
-        await().atMost(BOUND).until(() -> cache.topology().shards().get(0).replicas().stream().anyMatch(Node::wasProbed));
+        await().atMost(BOUND)
+                .until(() ->
+                        cache.topology().shards().get(0).replicas().stream().anyMatch(Node::wasProbed));
         endpoint.moveTo(service.promote());
         endpoint.cutConnections();
         cache.primary().sync().set("key", "new");

@@ -12,7 +12,6 @@ import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Promise;
-import dev.lockstep.topology.TopologyException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisFuture;
 import io.lettuce.core.ScriptOutputType;

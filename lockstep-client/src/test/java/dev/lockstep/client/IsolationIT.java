@@ -108,38 +108,42 @@ class IsolationIT {
     }
 
     @Test
-void aClientThatReachesOneSentinelOutlivesAReplica() {
-    try (LocalDeployment redis = LocalRedis.sentinel().links(true).start();
-            Lockstep cache = Lockstep.connect(redis.uri())) {
-        redis.sentinels().stream().skip(1).map(redis::clientLink).forEach(Link::cut);
-        redis.replicas().get(0).kill();
-
-        awaitNoIsolation(cache);
-    }
-}
-
-@Test
-void aReplicaThatNoSentinelWouldPromoteDoesNotCount() {
-    try (LocalDeployment redis = LocalRedis.sentinel().downAfter(Duration.ofMillis(500)).start()) {
-        redis.replicas().get(0).kill();
-        await().atMost(BOUND).until(() -> redis.sentinels().stream().allMatch(sentinel ->
-                String.valueOf(sentinel.command("SENTINEL", "REPLICAS", "mymaster")).matches("(?s).*s-down-time, ([89]|\\d\\d)\\d{3}.*")));
-        try (Lockstep cache = Lockstep.connect(redis.uri())) {
-            redis.sentinels().forEach(LocalServer::kill);
+    void aClientThatReachesOneSentinelOutlivesAReplica() {
+        try (LocalDeployment redis = LocalRedis.sentinel().links(true).start();
+                Lockstep cache = Lockstep.connect(redis.uri())) {
+            redis.sentinels().stream().skip(1).map(redis::clientLink).forEach(Link::cut);
+            redis.replicas().get(0).kill();
 
             awaitNoIsolation(cache);
         }
     }
-}
 
-/** For longer than it takes to notice an isolation. */
-private static void awaitNoIsolation(Lockstep cache) {
-    await().atMost(Duration.ofSeconds(40)).during(Duration.ofSeconds(15))
-            .until(() -> cache.isolation() == null && cache.primary().sync().incr("n") > 0);
-}
+    @Test
+    void aReplicaThatNoSentinelWouldPromoteDoesNotCount() {
+        try (LocalDeployment redis =
+                LocalRedis.sentinel().downAfter(Duration.ofMillis(500)).start()) {
+            redis.replicas().get(0).kill();
+            await().atMost(BOUND)
+                    .until(() -> redis.sentinels().stream()
+                            .allMatch(sentinel -> String.valueOf(sentinel.command("SENTINEL", "REPLICAS", "mymaster"))
+                                    .matches("(?s).*s-down-time, ([89]|\\d\\d)\\d{3}.*")));
+            try (Lockstep cache = Lockstep.connect(redis.uri())) {
+                redis.sentinels().forEach(LocalServer::kill);
 
-@Test
-void aNearCacheRenewsNoLeaseAtAPrimaryThatIsCutOffFromItsCluster() {
+                awaitNoIsolation(cache);
+            }
+        }
+    }
+
+    /** For longer than it takes to notice an isolation. */
+    private static void awaitNoIsolation(Lockstep cache) {
+        await().atMost(Duration.ofSeconds(40))
+                .during(Duration.ofSeconds(15))
+                .until(() -> cache.isolation() == null && cache.primary().sync().incr("n") > 0);
+    }
+
+    @Test
+    void aNearCacheRenewsNoLeaseAtAPrimaryThatIsCutOffFromItsCluster() {
         try (LocalDeployment redis = LocalRedis.cluster().replicas(0).start();
                 Lockstep cache = Lockstep.connect(redis.uri())) {
             LocalServer owner = redis.primary(KeySlot.of(new byte[] {'b'}));

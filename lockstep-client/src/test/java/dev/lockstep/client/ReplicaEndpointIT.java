@@ -5,23 +5,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.EndpointKind;
-import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
-import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.topology.Promise;
-import dev.lockstep.topology.internal.CutOverMarks;
 import io.lettuce.core.RedisReadOnlyException;
-import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import java.time.Duration;
-import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
-import dev.lockstep.local.internal.log.LogLines;
 
 /** The client's only address leads to replicas. */
 @Timeout(180)
@@ -32,7 +24,8 @@ class ReplicaEndpointIT {
     @Tag("long")
     @Test
     void readsWorkAndWritesAreRefusedUntilTheAddressLeadsToAPrimary() {
-        try (Service service = new Service(2); LogLines log = new LogLines("dev.lockstep")) {
+        try (Service service = new Service(2);
+                LogLines log = new LogLines("dev.lockstep")) {
             LocalEndpoint readers = service.endpoint(EndpointKind.PLAIN, service.replicas.toArray(LocalServer[]::new));
             Lockstep cache = service.connect(readers);
             var calls = cache.primary().within(BOUND).sync();
@@ -44,10 +37,15 @@ class ReplicaEndpointIT {
             assertThatThrownBy(() -> calls.set("price", "80")).isInstanceOf(RedisReadOnlyException.class);
             assertThatThrownBy(() -> calls.blpop(1, "jobs")).isInstanceOf(RedisReadOnlyException.class);
             assertThat(calls.keys("*")).containsExactly("price");
-            assertThat(log.containing("WARN", ":" + readers.port())).singleElement().asString().contains("leads to a replica");
+            assertThat(log.containing("WARN", ":" + readers.port()))
+                    .singleElement()
+                    .asString()
+                    .contains("leads to a replica");
 
             readers.moveTo(service.first);
-            await().atMost(BOUND).ignoreException(RedisReadOnlyException.class).until(() -> calls.set("price", "80") != null);
+            await().atMost(BOUND)
+                    .ignoreException(RedisReadOnlyException.class)
+                    .until(() -> calls.set("price", "80") != null);
             await().atMost(BOUND).until(() -> !cache.topology().unkeptPromises().containsKey(Promise.DURABLE_WRITES));
         }
     }

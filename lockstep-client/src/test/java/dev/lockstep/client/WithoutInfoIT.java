@@ -1,27 +1,18 @@
 package dev.lockstep.client;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.lockstep.local.EndpointKind;
 import dev.lockstep.local.LocalDeployment;
-import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.local.LocalServer;
+import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.topology.Promise;
-import dev.lockstep.topology.internal.CutOverMarks;
-import io.lettuce.core.RedisReadOnlyException;
-import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import java.time.Duration;
-import java.util.List;
-import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import dev.lockstep.local.internal.log.LogLines;
 
 /** A user who may not run {@code INFO}. */
 @Timeout(180)
@@ -30,7 +21,9 @@ class WithoutInfoIT {
     private static final Duration BOUND = Duration.ofSeconds(60);
 
     private static String uriWithoutInfo(LocalDeployment redis, String uri) {
-        redis.dataNodes().forEach(node -> node.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all", "-@dangerous"));
+        redis.dataNodes()
+                .forEach(node ->
+                        node.command("ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all", "-@dangerous"));
         return uri.replace("://", "://app:secret@");
     }
 
@@ -46,7 +39,10 @@ class WithoutInfoIT {
             assertThat(cache.session().sync().set("key", "1")).isEqualTo("OK");
             assertThat(cache.session().sync().get("key")).isEqualTo("1");
             assertThat(cache.topology().unkeptPromises()).containsKey(Promise.LOSSES_REPORTED);
-            assertThat(log.containing("WARN", ":" + redis.primary().port())).singleElement().asString().contains("not allowed to run INFO");
+            assertThat(log.containing("WARN", ":" + redis.primary().port()))
+                    .singleElement()
+                    .asString()
+                    .contains("not allowed to run INFO");
         }
     }
 
@@ -54,8 +50,11 @@ class WithoutInfoIT {
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void aFailoverIsFollowed(boolean cluster) {
-        try (LocalDeployment redis = cluster ? LocalRedis.cluster().start() : LocalRedis.sentinel().start();
-                Lockstep cache = Lockstep.connect(uriWithoutInfo(redis, cluster ? "redis://127.0.0.1:" + redis.primary(0).port() : redis.uri()))) {
+        try (LocalDeployment redis = cluster
+                        ? LocalRedis.cluster().start()
+                        : LocalRedis.sentinel().start();
+                Lockstep cache = Lockstep.connect(uriWithoutInfo(
+                        redis, cluster ? "redis://127.0.0.1:" + redis.primary(0).port() : redis.uri()))) {
             var calls = cache.primary().within(BOUND).sync();
             assertThat(calls.set("b", "1")).isEqualTo("OK");
 

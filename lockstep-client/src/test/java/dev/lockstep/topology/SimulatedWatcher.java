@@ -140,10 +140,12 @@ public final class SimulatedWatcher implements TopologySource {
     }
 
     @Override
-public boolean expectsNoPrimary() { return observation.expectsNoPrimary(); }
+    public boolean expectsNoPrimary() {
+        return observation.expectsNoPrimary();
+    }
 
-@Override
-public long reconnectDelayNanos() {
+    @Override
+    public long reconnectDelayNanos() {
         return context.schedule().dialDelayNanos(Integer.MAX_VALUE, true);
     }
 

@@ -56,7 +56,8 @@ final class PrimaryRoute {
         if (primary == null) {
             close();
             String refusal = watcher.problem();
-setUnavailable("No server is confirmed as the primary" + (refusal.isEmpty() ? successorProblems() : ". " + refusal));
+            setUnavailable("No server is confirmed as the primary"
+                    + (refusal.isEmpty() ? successorProblems() : ". " + refusal));
             return true;
         }
         NodeAddress address = primary.address();

@@ -1,11 +1,11 @@
 package dev.lockstep.proxy;
 
-import dev.lockstep.topology.internal.IsolationAdvice;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.IsolationAdvice;
 import java.nio.file.Path;
 import java.util.EnumMap;
 import java.util.LinkedHashMap;
@@ -140,7 +140,8 @@ final class RiskMonitor {
                 + " appears to be isolated and may have been replaced: neither a majority of the sentinels nor the"
                 + " full set of replicas can confirm its role. Check the network and the sentinels"
                 + (watcher.deployment().holdWhenIsolated()
-? ". " + IsolationAdvice.WAY_OUT : ". Writes to this primary may be lost");
+                        ? ". " + IsolationAdvice.WAY_OUT
+                        : ". Writes to this primary may be lost");
     }
 
     private void report(ProxyRisk risk, @Nullable String warning) {

@@ -116,7 +116,7 @@ class RisksIT {
 
             replicas.forEach(LocalServer::kill);
             log.await("appears to be isolated", "SENTINEL RESET", "holdWhenIsolated=no");
-until(() -> proxy.status().primary() == null);
+            until(() -> proxy.status().primary() == null);
             until(() -> proxy.risks().equals(Set.of(ProxyRisk.SENTINELS, ProxyRisk.ISOLATION)));
         }
     }

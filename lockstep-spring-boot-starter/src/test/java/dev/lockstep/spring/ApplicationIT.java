@@ -1,8 +1,5 @@
 package dev.lockstep.spring;
 
-import dev.lockstep.client.NoPrimaryException;
-import org.junit.jupiter.params.provider.CsvSource;
-import org.junit.jupiter.params.ParameterizedTest;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -26,6 +23,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.boot.actuate.health.Health;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.actuate.health.Status;
@@ -136,31 +135,37 @@ class ApplicationIT {
 
     @Tag("long")
     @ParameterizedTest
-@CsvSource({
-"enabled-protocols, TLSv1.2, TLSv1.3, tls-protocols",
-"ciphers, TLS_AES_256_GCM_SHA384, TLS_AES_128_GCM_SHA256, tls-ciphersuites"
-})
-void theProtocolsAndCiphersOfAnSslBundleApply(String option, String offered, String other, String setting) {
-    try (LocalDeployment servers = LocalRedis.standalone().tls(true).start()) {
-        servers.primary().command("CONFIG", "SET", setting, offered);
-        var runner = Applications.runner().withPropertyValues(
-                "spring.data.redis.host=" + servers.primary().host(),
-                "spring.data.redis.port=" + servers.primary().port(),
-                "spring.data.redis.ssl.bundle=redis",
-                "spring.ssl.bundle.pem.redis.truststore.certificate=file:" + servers.caFile());
-        String property = "spring.ssl.bundle.pem.redis.options." + option + "=";
+    @CsvSource({
+        "enabled-protocols, TLSv1.2, TLSv1.3, tls-protocols",
+        "ciphers, TLS_AES_256_GCM_SHA384, TLS_AES_128_GCM_SHA256, tls-ciphersuites"
+    })
+    void theProtocolsAndCiphersOfAnSslBundleApply(String option, String offered, String other, String setting) {
+        try (LocalDeployment servers = LocalRedis.standalone().tls(true).start()) {
+            servers.primary().command("CONFIG", "SET", setting, offered);
+            var runner = Applications.runner()
+                    .withPropertyValues(
+                            "spring.data.redis.host=" + servers.primary().host(),
+                            "spring.data.redis.port=" + servers.primary().port(),
+                            "spring.data.redis.ssl.bundle=redis",
+                            "spring.ssl.bundle.pem.redis.truststore.certificate=file:" + servers.caFile());
+            String property = "spring.ssl.bundle.pem.redis.options." + option + "=";
 
-        runner.withPropertyValues(property + offered).run(application ->
-                assertThat(application.getBean(StringRedisTemplate.class).hasKey("key")).isFalse());
-        runner.withPropertyValues(property + other).run(application -> {
-            var client = application.getBean(LockstepConnectionFactory.class).lockstep();
-            await().atMost(Duration.ofSeconds(30)).untilAsserted(() -> assertThat(client.problem()).contains("TLS handshake"));
-        });
+            runner.withPropertyValues(property + offered)
+                    .run(application -> assertThat(application
+                                    .getBean(StringRedisTemplate.class)
+                                    .hasKey("key"))
+                            .isFalse());
+            runner.withPropertyValues(property + other).run(application -> {
+                var client =
+                        application.getBean(LockstepConnectionFactory.class).lockstep();
+                await().atMost(Duration.ofSeconds(30))
+                        .untilAsserted(() -> assertThat(client.problem()).contains("TLS handshake"));
+            });
+        }
     }
-}
 
-@Test
-void passwordsAndSslBundlesAreSpringsOwn() {
+    @Test
+    void passwordsAndSslBundlesAreSpringsOwn() {
         try (LocalDeployment servers = LocalRedis.sentinel()
                 .tls(true)
                 .user("app", "s3cret")

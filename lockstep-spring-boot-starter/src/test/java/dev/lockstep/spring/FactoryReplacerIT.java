@@ -97,20 +97,18 @@ class FactoryReplacerIT {
     }
 
     @Test
-    void anAdditionalFactoryForAReplicaReadsOnceItsServerIsUp(CapturedOutput log) { try (LocalDeployment group = LocalRedis.standalone().replicas(1).start()) {
-LocalServer replica = group.replicas().get(0);
-replica.kill();
-Applications.runner()
+    void anAdditionalFactoryForAReplicaReadsOnceItsServerIsUp(CapturedOutput log) {
+        try (LocalDeployment group = LocalRedis.standalone().replicas(1).start()) {
+            LocalServer replica = group.replicas().get(0);
+            replica.kill();
+            Applications.runner()
                     .withBean(
                             "writer",
                             LettuceConnectionFactory.class,
                             () -> factoryFor(group.primary()),
                             definition -> definition.setPrimary(true))
                     .withBean("queue", LettuceConnectionFactory.class, () -> factoryFor(REDIS.primary()))
-                    .withBean(
-                            "reader",
-                            LettuceConnectionFactory.class,
-                            () -> factoryFor(replica))
+                    .withBean("reader", LettuceConnectionFactory.class, () -> factoryFor(replica))
                     .run(application -> {
                         var reader =
                                 new StringRedisTemplate(application.getBean("reader", LettuceConnectionFactory.class));
@@ -120,7 +118,8 @@ Applications.runner()
                                 .set("price", "70");
 
                         replica.restart();
-await().atMost(Duration.ofSeconds(60)).until(() -> "70".equals(reader.opsForValue().get("price")));
+                        await().atMost(Duration.ofSeconds(60))
+                                .until(() -> "70".equals(reader.opsForValue().get("price")));
                         assertThat(application.getBeansOfType(LockstepConnectionFactory.class))
                                 .containsOnlyKeys("writer", "queue", "reader");
                         assertThat(log).contains("the address leads to a replica");

@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.verify.Difference;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.internal.CutOverMarks;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -96,6 +97,12 @@ class CutOverOrderIT {
                             .flatMap(node -> ((List<?>) node.command("KEYS", "lockstep:*")).stream()))
                     .map(String::valueOf)
                     .containsExactly(MetadataKeys.cutOverMarksKey());
+            String mark = String.valueOf(((List<?>) fresh.primary(0).command("HVALS", CutOverMarks.KEY)).get(0));
+            assertThat(CutOverMarks.replicationIdsOf(mark))
+                    .as("by which a running client follows")
+                    .singleElement()
+                    .satisfies(id -> assertThat(String.valueOf(old.primary().command("INFO", "replication")))
+                            .contains("master_replid:" + id));
             assertThatThrownBy(CutOverOrder.to(at(fresh))::give).hasMessageContaining("a cut-over already completed");
 
             Copies.fill(fresh, "later:", 20, 10);

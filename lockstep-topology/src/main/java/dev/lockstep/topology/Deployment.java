@@ -1,6 +1,5 @@
 package dev.lockstep.topology;
 
-import javax.net.ssl.SSLParameters;
 import dev.lockstep.topology.internal.config.Credentials;
 import dev.lockstep.topology.internal.config.DeploymentUri;
 import dev.lockstep.topology.internal.config.LettuceSettings;
@@ -20,6 +19,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -490,11 +490,11 @@ public final class Deployment {
          */
         public Builder sslContext(@Nullable SSLContext context) {
             return sslContext(context, null);
-}
+        }
 
-/** As {@link #sslContext(SSLContext)}, with only the protocols and cipher suites that the parameters name. */
-public Builder sslContext(@Nullable SSLContext context, @Nullable SSLParameters parameters) {
-this.tlsSource = new TlsSource(context, parameters, tlsSource.keyPassword());
+        /** As {@link #sslContext(SSLContext)}, with only the protocols and cipher suites that the parameters name. */
+        public Builder sslContext(@Nullable SSLContext context, @Nullable SSLParameters parameters) {
+            this.tlsSource = new TlsSource(context, parameters, tlsSource.keyPassword());
             if (context != null && tls == null) {
                 tls = Tls.verified();
             }

@@ -21,7 +21,7 @@ public final class Topology {
 
     private static final Message REPLICA_ENDPOINT = Message.of("topology.guarantee.replica");
 
-private final long version;
+    private final long version;
     private final List<Shard> shards;
     private final Map<Promise, String> unkeptPromises;
     private final Map<Promise, Message> unkeptPromiseMessages;
@@ -93,14 +93,16 @@ private final long version;
     }
 
     /**
- * <b>Internal:</b> Whether a client's address leads only to replicas, and stands in for the primary.
- *
- * @hidden
- */
-@SuppressWarnings("InvalidBlockTag")
-public boolean isReplicaEndpoint() { return REPLICA_ENDPOINT.equals(unkeptPromiseMessages.get(Promise.DURABLE_WRITES)); }
+     * <b>Internal:</b> Whether a client's address leads only to replicas, and stands in for the primary.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public boolean isReplicaEndpoint() {
+        return REPLICA_ENDPOINT.equals(unkeptPromiseMessages.get(Promise.DURABLE_WRITES));
+    }
 
-/** Those of the {@link #unkeptPromises()} whose reason is a missing ACL permission, rather than a limitation of the endpoint. */
+    /** Those of the {@link #unkeptPromises()} whose reason is a missing ACL permission, rather than a limitation of the endpoint. */
     public Set<Promise> deniedPromises() {
         return denied;
     }

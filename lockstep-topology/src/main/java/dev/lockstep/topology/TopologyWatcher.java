@@ -181,24 +181,29 @@ public final class TopologyWatcher implements AutoCloseable {
      */
     public static TopologyWatcher openForClient(
             Deployment deployment, ClientResources resources, BooleanSupplier hasWaitingCalls, BooleanSupplier inUse) {
-return openForCalls(deployment, resources, hasWaitingCalls, inUse, WatcherPurpose.CLIENT);
-}
+        return openForCalls(deployment, resources, hasWaitingCalls, inUse, WatcherPurpose.CLIENT);
+    }
 
-/**
- * <b>Internal:</b> As {@link #openForClient}, but it needs a primary, and the permission for {@code INFO}.
- *
- * @hidden
- */
-@SuppressWarnings("InvalidBlockTag")
-public static TopologyWatcher openForProxy(Deployment deployment, ClientResources resources, BooleanSupplier hasClients) {
-return openForCalls(deployment, resources, hasClients, () -> true, WatcherPurpose.PROXY);
-}
+    /**
+     * <b>Internal:</b> As {@link #openForClient}, but it needs a primary, and the permission for {@code INFO}.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public static TopologyWatcher openForProxy(
+            Deployment deployment, ClientResources resources, BooleanSupplier hasClients) {
+        return openForCalls(deployment, resources, hasClients, () -> true, WatcherPurpose.PROXY);
+    }
 
-private static TopologyWatcher openForCalls(Deployment deployment, ClientResources resources, BooleanSupplier hasWaitingCalls, BooleanSupplier inUse, WatcherPurpose purpose) {
-PollSchedule schedule = new ClientPollSchedule(
+    private static TopologyWatcher openForCalls(
+            Deployment deployment,
+            ClientResources resources,
+            BooleanSupplier hasWaitingCalls,
+            BooleanSupplier inUse,
+            WatcherPurpose purpose) {
+        PollSchedule schedule = new ClientPollSchedule(
                 deployment, deployment.hasHeartbeat(), hasWaitingCalls, inUse, System.nanoTime());
-        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, purpose, null)
-                .start();
+        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, purpose, null).start();
     }
 
     static TopologyWatcher onSharedLoop(
@@ -365,14 +370,16 @@ PollSchedule schedule = new ClientPollSchedule(
     }
 
     /**
- * <b>Internal:</b> Whether a client's address leads only to replicas, and no failover is about to change that.
- *
- * @hidden
- */
-@SuppressWarnings("InvalidBlockTag")
-public boolean expectsNoPrimary() { return tracker.expectsNoPrimary(); }
+     * <b>Internal:</b> Whether a client's address leads only to replicas, and no failover is about to change that.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public boolean expectsNoPrimary() {
+        return tracker.expectsNoPrimary();
+    }
 
-/** The canonical address that the topology uses for a node, given its IP address or a host name that it announces. */
+    /** The canonical address that the topology uses for a node, given its IP address or a host name that it announces. */
     public NodeAddress known(NodeAddress address) {
         return aliases.canonical(address);
     }
@@ -476,8 +483,8 @@ public boolean expectsNoPrimary() { return tracker.expectsNoPrimary(); }
 
         @Override
         public void onVerified(Topology before, Topology after) {
-String refusal = tracker.refusal();
-problem = refusal.isEmpty() ? Message.EMPTY : Message.verbatim(refusal);
+            String refusal = tracker.refusal();
+            problem = refusal.isEmpty() ? Message.EMPTY : Message.verbatim(refusal);
             if (after.version() != before.version()) {
                 LOG.debug("{}", after);
                 for (TopologyListener listener : listeners) {

@@ -30,7 +30,7 @@ final class ReplacedPods {
     private static final int MAX_LINK_DOWN_SECONDS = 10 * DOWN_AFTER_SECONDS;
 
     /** Sentinels that were cut off earlier can promote a replica as soon as it joins them. */
-private static final int NOTICE_SECONDS = DOWN_AFTER_SECONDS + 2;
+    private static final int NOTICE_SECONDS = DOWN_AFTER_SECONDS + 2;
 
     private static final class Pod {
         final NodeAddress address;
@@ -65,13 +65,13 @@ private static final int NOTICE_SECONDS = DOWN_AFTER_SECONDS + 2;
     private PeerRoster roster = new PeerRoster();
     private IsolationDetector detector = new IsolationDetector(PRIMARY, 0);
     private int reachableSentinels = Integer.MAX_VALUE;
-    
-/** Stays on the near side while pods are replaced in a partition. New sentinels alone could not tell that there is a far side. */
-private Pod witness;
 
-private long now;
+    /** Stays on the near side while pods are replaced in a partition. New sentinels alone could not tell that there is a far side. */
+    private Pod witness;
+
+    private long now;
     private List<Pod> lastAnswered = List.of();
-private int secondsOfPossibleFailover;
+    private int secondsOfPossibleFailover;
     private String broken;
 
     ReplacedPods(long seed) {
@@ -137,8 +137,11 @@ private int secondsOfPossibleFailover;
         List<Pod> replicas = pods(pod -> !pod.isSentinel && pod.isNear());
         List<Pod> ended = new ArrayList<>();
         boolean partitioned = pods.stream().anyMatch(pod -> pod.far);
-        if (partitioned && witness == null) { witness = nearSentinels().stream().findFirst().orElse(null); }
-List<Pod> replaceable = nearSentinels().stream().filter(pod -> pod != witness).toList();
+        if (partitioned && witness == null) {
+            witness = nearSentinels().stream().findFirst().orElse(null);
+        }
+        List<Pod> replaceable =
+                nearSentinels().stream().filter(pod -> pod != witness).toList();
         if (!replaceable.isEmpty() && random.nextInt(4) > 0) {
             ended.add(anyOf(replaceable));
         }
@@ -163,7 +166,7 @@ List<Pod> replaceable = nearSentinels().stream().filter(pod -> pod != witness).t
     private void heal() {
         say("the partition ends");
         pods.forEach(pod -> pod.far = false);
-witness = null;
+        witness = null;
     }
 
     private void restartClient() {
@@ -218,12 +221,14 @@ witness = null;
         if (!leader.isSentinel || !hasLostPrimary(leader)) {
             return false;
         }
-        List<Pod> peers = leader.heardAt.keySet().stream().filter(pod -> pod.isSentinel).toList();
+        List<Pod> peers =
+                leader.heardAt.keySet().stream().filter(pod -> pod.isSentinel).toList();
         long votes = 1 + peers.stream().filter(this::hasLostPrimary).count();
         long downSince = leader.sawPrimaryAt + DOWN_AFTER_SECONDS;
         return 2 * votes > 1 + peers.size()
                 && leader.heardAt.keySet().stream()
-                        .anyMatch(pod -> !pod.isSentinel && pod.far && downSince - pod.sawPrimaryAt <= MAX_LINK_DOWN_SECONDS);
+                        .anyMatch(pod ->
+                                !pod.isSentinel && pod.far && downSince - pod.sawPrimaryAt <= MAX_LINK_DOWN_SECONDS);
     }
 
     private boolean hasLostPrimary(Pod sentinel) {
@@ -233,8 +238,9 @@ witness = null;
     private boolean isIsolatedForClient() {
         Duration downAfter = Duration.ofSeconds(DOWN_AFTER_SECONDS);
         List<Pod> answering = nearSentinels().stream().limit(reachableSentinels).toList();
-lastAnswered = answering.isEmpty() ? lastAnswered : answering;
-Long confirmedAtNanos = roster.update(answering.stream().map(this::reportOf).toList(), PRIMARY);
+        lastAnswered = answering.isEmpty() ? lastAnswered : answering;
+        Long confirmedAtNanos =
+                roster.update(answering.stream().map(this::reportOf).toList(), PRIMARY);
         boolean replicasConfirm = true;
         for (Pod replica : pods(pod -> !pod.isSentinel)) {
             if (replica.isNear()) {
@@ -257,7 +263,9 @@ Long confirmedAtNanos = roster.update(answering.stream().map(this::reportOf).toL
         sentinel.heardAt.forEach((pod, heardAt) -> {
             long silence = now - heardAt;
             if (pod.isSentinel) {
-                peers.put(pod.toString(), new SentinelContacts.Peer(Duration.ofSeconds(silence), silence > DOWN_AFTER_SECONDS));
+                peers.put(
+                        pod.toString(),
+                        new SentinelContacts.Peer(Duration.ofSeconds(silence), silence > DOWN_AFTER_SECONDS));
             } else {
                 downTimes.put(pod.address, Duration.ofSeconds(Math.max(0, silence - DOWN_AFTER_SECONDS)));
             }

@@ -69,14 +69,18 @@ final class Simulation {
 
     /** Returns the first broken promise; null if the client has kept them all. */
     static String run(long seed, Draw draw) {
-        return draw.focus().contains(ReplacedPods.FOCUS) ? new ReplacedPods(seed).run() : new Simulation(seed, draw, null).run();
+        return draw.focus().contains(ReplacedPods.FOCUS)
+                ? new ReplacedPods(seed).run()
+                : new Simulation(seed, draw, null).run();
     }
 
     /** The history of this seed in words. It ends with the broken promise, if there is one. */
     static List<String> story(long seed, Draw draw) {
-        if (draw.focus().contains(ReplacedPods.FOCUS)) { return new ReplacedPods(seed).story(); }
-List<String> story = new ArrayList<>();
-new Simulation(seed, draw, story).run();
+        if (draw.focus().contains(ReplacedPods.FOCUS)) {
+            return new ReplacedPods(seed).story();
+        }
+        List<String> story = new ArrayList<>();
+        new Simulation(seed, draw, story).run();
         return story;
     }
 

@@ -66,12 +66,12 @@ class SimulationTest {
     }
 
     @Tag("long")
-@Test
-void replacedPodsNeitherStopAHealthyPrimaryNorHideAFailover() {
-    LongStream.rangeClosed(1, 500).forEach(seed -> keepsEveryPromise(seed, Draw.of(0, ReplacedPods.FOCUS)));
-}
+    @Test
+    void replacedPodsNeitherStopAHealthyPrimaryNorHideAFailover() {
+        LongStream.rangeClosed(1, 500).forEach(seed -> keepsEveryPromise(seed, Draw.of(0, ReplacedPods.FOCUS)));
+    }
 
-private static boolean fails(long seed) {
+    private static boolean fails(long seed) {
         String broken = Simulation.run(seed, DRAW);
         if (broken != null) {
             System.out.println("Seed " + seed + " fails. " + broken);

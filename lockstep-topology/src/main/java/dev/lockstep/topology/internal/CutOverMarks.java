@@ -19,9 +19,8 @@ public final class CutOverMarks {
 
     /** Appends the source's replication IDs, if it has any. */
     public static String withReplicationIds(String mark, Collection<String> replicationIds) {
-        String ids = replicationIds.stream()
-                .filter(id -> id.matches("[0-9a-f]+"))
-                .collect(Collectors.joining(","));
+        String ids =
+                replicationIds.stream().filter(id -> id.matches("[0-9a-f]+")).collect(Collectors.joining(","));
         return ids.isEmpty() ? mark : mark + " replid=" + ids;
     }
 

@@ -1,9 +1,9 @@
 package dev.lockstep.topology.internal;
 
-import java.util.function.Predicate;
 import io.lettuce.core.RedisCommandExecutionException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Classifies error replies: unsupported commands, transient or permission errors, and the errors that proxies generate themselves. */
@@ -42,15 +42,16 @@ public final class ErrorReplies {
 
     /** The reply, or null if the endpoint does not offer the command. A missing permission stays a failure. */
     public static <T> CompletableFuture<@Nullable T> nullIfUnsupported(CompletableFuture<T> reply) {
-return nullIf(reply, ErrorReplies::isUnsupported);
-}
+        return nullIf(reply, ErrorReplies::isUnsupported);
+    }
 
-/** The reply, or null if the endpoint does not offer the command, or the user may not run it. */
-public static <T> CompletableFuture<@Nullable T> nullIfUnavailable(CompletableFuture<T> reply) {
-return nullIf(reply, ErrorReplies::isUnsupportedOrDenied);
-}
+    /** The reply, or null if the endpoint does not offer the command, or the user may not run it. */
+    public static <T> CompletableFuture<@Nullable T> nullIfUnavailable(CompletableFuture<T> reply) {
+        return nullIf(reply, ErrorReplies::isUnsupportedOrDenied);
+    }
 
-private static <T> CompletableFuture<@Nullable T> nullIf(CompletableFuture<T> reply, Predicate<@Nullable String> isTolerated) {
+    private static <T> CompletableFuture<@Nullable T> nullIf(
+            CompletableFuture<T> reply, Predicate<@Nullable String> isTolerated) {
         CompletableFuture<@Nullable T> result = new CompletableFuture<>();
         CompletableFuture<T> unused = reply.whenComplete((value, failure) -> {
             if (failure == null || isTolerated.test(of(failure))) {

@@ -179,7 +179,9 @@ public final class LinkOpener {
     }
 
     private static CompletableFuture<?> checkLoadedViaInfo(Connection connection) {
-        return ErrorReplies.nullIfUnavailable(send(connection, InternalCommands.text(CommandType.INFO, "persistence"))).thenAccept(info -> { if (info != null && new InfoText(info).number("loading", 0) != 0) {
+        return ErrorReplies.nullIfUnavailable(send(connection, InternalCommands.text(CommandType.INFO, "persistence")))
+                .thenAccept(info -> {
+                    if (info != null && new InfoText(info).number("loading", 0) != 0) {
                         throw new RedisLoadingException("LOADING the server is loading its data");
                     }
                 });
@@ -194,7 +196,8 @@ public final class LinkOpener {
         var replication = ErrorReplies.nullIfUnavailable(
                 send(connection, InternalCommands.text(CommandType.INFO, "replication")));
         return CompletableFuture.allOf(loaded, id, server, replication).thenCompose(done -> {
-            ReachedServer reachedServer = ReachedServer.of(address, server.join(), replication.join()).asSeenIn(environment.topology().current());
+            ReachedServer reachedServer = ReachedServer.of(address, server.join(), replication.join())
+                    .asSeenIn(environment.topology().current());
             Long clientId = id.join();
             if (clientId == null || reachedServer.runId() == null) {
                 return CompletableFuture.completedFuture(new Handshake(connection, reachedServer, null));

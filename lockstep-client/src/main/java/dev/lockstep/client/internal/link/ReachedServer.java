@@ -1,9 +1,9 @@
 package dev.lockstep.client.internal.link;
 
-import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Standing;
+import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.internal.InfoText;
 import org.jspecify.annotations.Nullable;
 
@@ -25,11 +25,11 @@ public record ReachedServer(NodeAddress address, @Nullable String runId, Standin
     }
 
     /** Where replicas stand in for the primary, they count as one endpoint that reports nothing. */
-public ReachedServer asSeenIn(Topology topology) {
-return topology.isReplicaEndpoint() && !isPrimary() ? new ReachedServer(address, null, Standing.UNTOLD) : this;
-}
+    public ReachedServer asSeenIn(Topology topology) {
+        return topology.isReplicaEndpoint() && !isPrimary() ? new ReachedServer(address, null, Standing.UNTOLD) : this;
+    }
 
-/** A new ID for this server, for use after it was demoted and promoted again. Requires a run ID. */
+    /** A new ID for this server, for use after it was demoted and promoted again. Requires a run ID. */
     public String derivedServerId(int generation) {
         return runId + "#" + generation;
     }

@@ -86,16 +86,18 @@ public final class ShardContext {
     }
 
     /** Whether the error means that the call has not run, and should wait for a primary. At a replica's address, none may be to come. */
-public boolean awaitsPrimaryAfter(@Nullable String error, NodeAddress node) {
-if (!Redirect.isNotPrimaryError(error)) { return false; }
-if (topology.expectsNoPrimary() && !String.valueOf(error).startsWith("LOADING")) {
-requestProbe(node, "a replica has refused a call");
-return false;
-}
-return true;
-}
+    public boolean awaitsPrimaryAfter(@Nullable String error, NodeAddress node) {
+        if (!Redirect.isNotPrimaryError(error)) {
+            return false;
+        }
+        if (topology.expectsNoPrimary() && !String.valueOf(error).startsWith("LOADING")) {
+            requestProbe(node, "a replica has refused a call");
+            return false;
+        }
+        return true;
+    }
 
-/** Makes the topology probe the node now. */
+    /** Makes the topology probe the node now. */
     public void requestProbe(NodeAddress node, String reason) {
         topology.requestProbe(node, reason);
     }

@@ -200,7 +200,8 @@ public final class PubSubConnections {
         return ErrorReplies.nullIfUnavailable(connection.info("server"))
                 .thenCombine(
                         ErrorReplies.nullIfUnavailable(connection.info("replication")),
-                        (server, replication) -> ReachedServer.of(address, server, replication).asSeenIn(core.environment.topology().current()));
+                        (server, replication) -> ReachedServer.of(address, server, replication)
+                                .asSeenIn(core.environment.topology().current()));
     }
 
     /**

@@ -1,9 +1,9 @@
 package dev.lockstep.client.internal.primary;
 
-import dev.lockstep.topology.internal.IsolationAdvice;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.primary.LaneDecision.State;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.IsolationAdvice;
 import org.jspecify.annotations.Nullable;
 
 /** Describes why calls are queued (held) instead of being sent to a shard's primary, as a clause for exceptions and health checks. */
@@ -31,7 +31,8 @@ final class HoldReason {
         }
         String subject = "the primary of " + name + " (" + primary + ")";
         if (isolated) {
-            return subject + " may have been cut off from its sentinels and replicas, and replaced. " + IsolationAdvice.WAY_OUT;
+            return subject + " may have been cut off from its sentinels and replicas, and replaced. "
+                    + IsolationAdvice.WAY_OUT;
         }
         return switch (state) {
             case OPEN -> subject + " was busy";
@@ -41,6 +42,8 @@ final class HoldReason {
                 connectError.isEmpty() && state == State.CONNECTING
                         ? "the connection to " + subject + " was not open yet"
                         : "no primary of " + name + " was reachable (last seen at " + primary
-                                + (connectError.isEmpty() ? "" : "; connection error: " + connectError) + ")" + shard.discoveryErrorSuffix(); };
+                                + (connectError.isEmpty() ? "" : "; connection error: " + connectError) + ")"
+                                + shard.discoveryErrorSuffix();
+        };
     }
 }

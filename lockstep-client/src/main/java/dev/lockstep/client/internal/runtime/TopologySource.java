@@ -60,9 +60,11 @@ public interface TopologySource {
     }
 
     /** Whether the address leads only to replicas, and no failover is about to change that. */
-default boolean expectsNoPrimary() { return false; }
+    default boolean expectsNoPrimary() {
+        return false;
+    }
 
-/** The delay between connection attempts that keeps this client within its share of a server's load. */
+    /** The delay between connection attempts that keeps this client within its share of a server's load. */
     long reconnectDelayNanos();
 
     /** The same for polls of replication offsets. */
@@ -101,10 +103,12 @@ default boolean expectsNoPrimary() { return false; }
         }
 
         @Override
-public boolean expectsNoPrimary() { return watcher.expectsNoPrimary(); }
+        public boolean expectsNoPrimary() {
+            return watcher.expectsNoPrimary();
+        }
 
-@Override
-public long reconnectDelayNanos() {
+        @Override
+        public long reconnectDelayNanos() {
             return watcher.dialPause();
         }
 

@@ -1,9 +1,9 @@
 package dev.lockstep.readthrough.internal.follow;
 
-import dev.lockstep.readthrough.internal.log.FollowerTls;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
+import dev.lockstep.readthrough.internal.log.FollowerTls;
 import dev.lockstep.readthrough.internal.log.GateSql;
 import dev.lockstep.readthrough.internal.log.Login;
 import dev.lockstep.readthrough.internal.log.MysqlTlsSettings;
@@ -98,9 +98,11 @@ public final class ChangeLogSettings {
             Supplier<Login> logins = () ->
                     Login.of(dataSource, defaultLogin, loginOverride.url, loginOverride.user, loginOverride.password);
             Login ofPool = Login.of(dataSource, defaultLogin, null, null, null);
-FollowerTls.requireAsStrictAsPool(connection, dialect.isMysql(), ofPool, logins.get());
-String ignoredOption = dialect.isMysql() ? MysqlTlsSettings.describeIgnoredOption(logins.get()) : null;
-if (ignoredOption != null) { warnings.warnOnce("{}", ignoredOption); }
+            FollowerTls.requireAsStrictAsPool(connection, dialect.isMysql(), ofPool, logins.get());
+            String ignoredOption = dialect.isMysql() ? MysqlTlsSettings.describeIgnoredOption(logins.get()) : null;
+            if (ignoredOption != null) {
+                warnings.warnOnce("{}", ignoredOption);
+            }
             return new ChangeLogFactory(
                     dialect.isMysql(),
                     logins,

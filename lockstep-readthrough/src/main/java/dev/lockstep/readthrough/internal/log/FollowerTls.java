@@ -23,10 +23,12 @@ public final class FollowerTls {
             return;
         }
         Mode ofPool = isMysql ? mysqlMode(pool, MysqlTlsSettings.hasMariaDbDriver(pooled)) : postgresMode(pool);
-        Mode ofFollower = isMysql ? mysqlMode(follower, follower.url().startsWith("jdbc:mariadb:")) : postgresMode(follower);
+        Mode ofFollower =
+                isMysql ? mysqlMode(follower, follower.url().startsWith("jdbc:mariadb:")) : postgresMode(follower);
         if (ofPool.isAtLeast(Mode.REQUIRED) && !ofFollower.isAtLeast(ofPool)) {
             throw new IllegalArgumentException("The change log follower's URL has the TLS mode " + ofFollower
-                    + ", but the DataSource has " + ofPool + ". Add " + (isMysql ? "sslMode=" + ofPool : "sslmode=" + postgresName(ofPool))
+                    + ", but the DataSource has " + ofPool + ". Add "
+                    + (isMysql ? "sslMode=" + ofPool : "sslmode=" + postgresName(ofPool))
                     + " and the certificates to trust to the URL in lockstep.follow.url or CachedDatabase.followAs");
         }
     }
@@ -40,7 +42,8 @@ public final class FollowerTls {
         String name = login.setting("sslmode");
         String ssl = login.setting("ssl");
         if (name == null) {
-            boolean isOn = ssl == null ? login.url().matches(".*[?&]ssl(&.*)?") : ssl.isEmpty() || Boolean.parseBoolean(ssl);
+            boolean isOn =
+                    ssl == null ? login.url().matches(".*[?&]ssl(&.*)?") : ssl.isEmpty() || Boolean.parseBoolean(ssl);
             name = isOn ? "verify-full" : "prefer";
         }
         Mode mode = switch (name.toLowerCase(Locale.ROOT)) {

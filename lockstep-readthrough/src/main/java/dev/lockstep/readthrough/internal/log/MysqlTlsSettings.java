@@ -138,7 +138,8 @@ public final class MysqlTlsSettings {
 
     /** A warning if the follower's login has an option that the binlog connection cannot use; else null. */
     public static @Nullable String describeIgnoredOption(Login follower) {
-        MysqlTlsSettings settings = new MysqlTlsSettings(follower, follower.url().startsWith("jdbc:mariadb:"), Map.of());
+        MysqlTlsSettings settings =
+                new MysqlTlsSettings(follower, follower.url().startsWith("jdbc:mariadb:"), Map.of());
         return Stream.of("socketFactory", "tlsSocketType")
                 .filter(plugin -> settings.get(plugin) != null)
                 .findFirst()

@@ -1,8 +1,8 @@
 package dev.lockstep.readthrough.internal.log;
 
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static dev.lockstep.readthrough.TestCertificate.PASSWORD;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -151,7 +151,8 @@ class BinlogTlsIT {
                 assertAgreement(login, true);
                 FollowerTls.requireAsStrictAsPool(pooled, true, login, login);
                 Login elsewhere = Login.of(opaque, reported, server.url(""), null, null);
-                assertThatThrownBy(() -> FollowerTls.requireAsStrictAsPool(pooled, true, login, elsewhere)).hasMessageContainingAll("the DataSource has VERIFY_IDENTITY", "lockstep.follow.url");
+                assertThatThrownBy(() -> FollowerTls.requireAsStrictAsPool(pooled, true, login, elsewhere))
+                        .hasMessageContainingAll("the DataSource has VERIFY_IDENTITY", "lockstep.follow.url");
             }
         }
     }

@@ -21,8 +21,8 @@ class FollowerTlsTest {
         "'', sslmode=disable,"
     })
     void aFollowerOfPostgresqlNeedsThePoolsMode(String ofPool, String ofFollower, String missingMode) {
-        Throwable refusal = catchThrowable(
-                () -> FollowerTls.requireAsStrictAsPool(null, false, login("pool", ofPool), login("direct", ofFollower)));
+        Throwable refusal = catchThrowable(() ->
+                FollowerTls.requireAsStrictAsPool(null, false, login("pool", ofPool), login("direct", ofFollower)));
 
         if (missingMode == null) {
             assertThat(refusal).isNull();

@@ -1,8 +1,5 @@
 package dev.lockstep.spring.internal.config;
 
-import io.netty.buffer.ByteBufAllocator;
-import javax.net.ssl.SSLEngine;
-import javax.net.ssl.SSLParameters;
 import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.internal.reflect.PrivateField;
 import dev.lockstep.topology.Deployment;
@@ -14,6 +11,7 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.SocketOptions;
 import io.lettuce.core.SslOptions;
 import io.lettuce.core.SslVerifyMode;
+import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
@@ -23,10 +21,9 @@ import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLParameters;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.data.redis.connection.RedisClusterConfiguration;
 import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisNode;
@@ -36,7 +33,6 @@ import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
-import org.springframework.util.ObjectUtils;
 import org.springframework.util.StringUtils;
 
 /**
@@ -45,8 +41,6 @@ import org.springframework.util.StringUtils;
 public final class FactoryDeployment {
     /* The settings are read from the factory rather than from properties. The factory also reflects service connections and customizers,
      * has the same type in every Spring Boot release, and may have been built by the application itself. */
-
-    
 
     private static final int SENTINEL_PORT = 26379;
 
@@ -198,15 +192,15 @@ public final class FactoryDeployment {
         // the server's host name.
         builder.tls(new Tls(verify == SslVerifyMode.FULL ? SslVerifyMode.FULL : SslVerifyMode.CA, null, null, null));
         JdkSslContext context = sslContext(options, verify);
-builder.sslContext(context.context(), effectiveParameters(context, options));
-}
+        builder.sslContext(context.context(), effectiveParameters(context, options));
+    }
 
-/** The protocols and cipher suites of a connection that Lettuce would open with these options. */
-private static SSLParameters effectiveParameters(JdkSslContext context, SslOptions options) {
-SSLEngine engine = context.newEngine(ByteBufAllocator.DEFAULT);
-engine.setSSLParameters(options.createSSLParameters());
-return new SSLParameters(engine.getEnabledCipherSuites(), engine.getEnabledProtocols());
-}
+    /** The protocols and cipher suites of a connection that Lettuce would open with these options. */
+    private static SSLParameters effectiveParameters(JdkSslContext context, SslOptions options) {
+        SSLEngine engine = context.newEngine(ByteBufAllocator.DEFAULT);
+        engine.setSSLParameters(options.createSSLParameters());
+        return new SSLParameters(engine.getEnabledCipherSuites(), engine.getEnabledProtocols());
+    }
 
     @SuppressWarnings("deprecation") // Spring Data Redis 3.3 has only isVerifyPeer()
     private SslVerifyMode verifyMode() {

@@ -51,7 +51,7 @@ final class TargetHandOver implements AutoCloseable {
 
     private @Nullable TargetNodes connections;
     private List<ShardRecord> sourceShards = List.of();
-private boolean recordsMayBeGone;
+    private boolean recordsMayBeGone;
     private boolean markRemovalFailed;
 
     /** Whether the records are deleted, and deletion of the other metadata keys has not been attempted yet. */
@@ -105,7 +105,8 @@ private boolean recordsMayBeGone;
                 checkPause.run();
                 ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
                 if (!recordsMayBeGone) {
-                    sourceShards = checkRecords(shardNumbers, primaries); } else if (!isStillEqual(proof)) { // the records, which would show a flush of the target, may be gone
+                    sourceShards = checkRecords(shardNumbers, primaries);
+                } else if (!isStillEqual(proof)) { // the records, which would show a flush of the target, may be gone
                     throw targetLostData();
                 }
                 recordsMayBeGone = true;
@@ -270,8 +271,11 @@ private boolean recordsMayBeGone;
                     throw targetLostData(); // a server has lost its latest writes
                 }
             } catch (DivergenceException e) {
-                throw targetLostData(); } }
-return List.copyOf(stored.values()); }
+                throw targetLostData();
+            }
+        }
+        return List.copyOf(stored.values());
+    }
 
     private static SyncException targetLostData() {
         return new SyncException("The target was emptied after the comparison, or one of its servers restarted without"

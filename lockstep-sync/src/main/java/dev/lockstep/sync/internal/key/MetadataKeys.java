@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.key;
 
-import dev.lockstep.topology.internal.CutOverMarks;
 import dev.lockstep.sync.Member;
+import dev.lockstep.topology.internal.CutOverMarks;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.List;

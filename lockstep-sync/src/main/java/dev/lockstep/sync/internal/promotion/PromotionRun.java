@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.promotion;
 
-import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.PromotionResult;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.apply.ValueWriter;
@@ -25,6 +24,7 @@ import dev.lockstep.sync.internal.sink.DeploymentIdentity;
 import dev.lockstep.sync.internal.sink.LeaseKeeper;
 import dev.lockstep.sync.internal.sink.MetadataCleanup;
 import dev.lockstep.sync.internal.sink.ReplicaWait;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.SlotAssignment;
 import dev.lockstep.sync.internal.sink.TargetKeyScan;
 import dev.lockstep.sync.internal.sink.TargetNodes;
@@ -274,9 +274,10 @@ public final class PromotionRun {
                 mark.source(), promotedAt, state.shards(), countSuspectKeys(node), 0, refusals, warnings);
     }
 
-    private Instant commit(TargetNodes writer, CopyContext context, String source, StandbyState state) throws RetryLaterException, InterruptedException {
-ServerConnection node = writer.recordsConnection();
-List<ShardRecord> shards = new TargetStore(writer).readCopyRecord().shards();
+    private Instant commit(TargetNodes writer, CopyContext context, String source, StandbyState state)
+            throws RetryLaterException, InterruptedException {
+        ServerConnection node = writer.recordsConnection();
+        List<ShardRecord> shards = new TargetStore(writer).readCopyRecord().shards();
         SlotAssignment assignment = SlotAssignment.read(node, keys);
         if (assignment != null) { // a killed run may have ended the assignment, and left these
             node.call(context.lease().membership().deleteLeasesCommand(assignment));

@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.sink;
 
-import dev.lockstep.topology.internal.CutOverMarks;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.command.RespCommand;
@@ -10,6 +9,7 @@ import dev.lockstep.sync.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.topology.internal.CutOverMarks;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -35,10 +35,11 @@ public record CutOverMark(KeySelection selection, Instant time, String copyName,
      * mark of a later cut-over. */
 
     /** @param shards the records of the source's shards. By their replication IDs, a running client of the source follows to the target */
-public RespCommand writeCommand(List<ShardRecord> shards) {
-String value = CutOverMarks.withReplicationIds(time + " " + copyName + " " + source, shards.stream().map(ShardRecord::replicationId).toList());
-        return RespCommand.of(
-                "HSET", MetadataKeys.cutOverMarksKey(), selection.toString(), value);
+    public RespCommand writeCommand(List<ShardRecord> shards) {
+        String value = CutOverMarks.withReplicationIds(
+                time + " " + copyName + " " + source,
+                shards.stream().map(ShardRecord::replicationId).toList());
+        return RespCommand.of("HSET", MetadataKeys.cutOverMarksKey(), selection.toString(), value);
     }
 
     public RespCommand deleteCommand() {
@@ -50,7 +51,9 @@ String value = CutOverMarks.withReplicationIds(time + " " + copyName + " " + sou
         List<CutOverMark> marks = new ArrayList<>();
         for (Map.Entry<String, Reply> field :
                 node.call("HGETALL", MetadataKeys.cutOverMarksKey()).fields().entrySet()) {
-            String[] parts = CutOverMarks.withoutReplicationIds(String.valueOf(field.getValue().string())).split(" ", 3);
+            String[] parts = CutOverMarks.withoutReplicationIds(
+                            String.valueOf(field.getValue().string()))
+                    .split(" ", 3);
             try {
                 marks.add(new CutOverMark(
                         KeySelection.parse(field.getKey()), Instant.parse(parts[0]), parts[1], parts[2]));

@@ -462,7 +462,8 @@ public record DeploymentUri(String uri) {
         if ((deployment.sentinelTls() == null) != (deployment.tls() == null)) {
             options.add("sentinelTls=" + (deployment.sentinelTls() == null ? "no" : "yes"));
         }
-        if (!deployment.holdWhenIsolated()) { options.add("holdWhenIsolated=no");
+        if (!deployment.holdWhenIsolated()) {
+            options.add("holdWhenIsolated=no");
         }
         if (deployment.clientName() != null) {
             options.add("clientName=" + deployment.clientName());

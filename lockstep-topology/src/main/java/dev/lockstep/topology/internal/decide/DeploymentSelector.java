@@ -48,13 +48,13 @@ public final class DeploymentSelector {
     public record Observations(List<MemberList> lists, Set<String> runIds, boolean allAnswer, boolean allAttempted) {}
 
     /** Decides by their data whether unknown servers may succeed the known ones. */
-@FunctionalInterface
-public interface Admission {
-/** @param ranBeside whether both deployments have answered at the same time */
-boolean admits(List<MemberList> successor, boolean ranBeside);
-}
+    @FunctionalInterface
+    public interface Admission {
+        /** @param ranBeside whether both deployments have answered at the same time */
+        boolean admits(List<MemberList> successor, boolean ranBeside);
+    }
 
-private record Group(List<MemberList> lists, Set<NodeAddress> addresses, Set<String> ids) {
+    private record Group(List<MemberList> lists, Set<NodeAddress> addresses, Set<String> ids) {
         static final Group NONE = of(List.of());
 
         static Group of(List<MemberList> lists) {
@@ -92,7 +92,7 @@ private record Group(List<MemberList> lists, Set<NodeAddress> addresses, Set<Str
     private final Set<NodeAddress> fallbackSeeds = new HashSet<>();
     private final long seedTimeoutNanos;
     private final Admission admission;
-private final Consumer<String> warnings;
+    private final Consumer<String> warnings;
     private final Set<NodeAddress> warnedStrays = new HashSet<>();
 
     /** Grows by one entry per restart of a server, as does {@link #coexistingIds}. */
@@ -115,8 +115,12 @@ private final Consumer<String> warnings;
 
     /** @param seedTimeoutNanos how long a start waits for further seeds after the first has answered */
     public DeploymentSelector(
-            WatcherPurpose purpose, List<NodeAddress> seeds, long seedTimeoutNanos, Admission admission, Consumer<String> warnings) {
-this.admission = admission;
+            WatcherPurpose purpose,
+            List<NodeAddress> seeds,
+            long seedTimeoutNanos,
+            Admission admission,
+            Consumer<String> warnings) {
+        this.admission = admission;
         this.purpose = purpose;
         this.seeds = seeds;
         this.seedTimeoutNanos = seedTimeoutNanos;
@@ -191,10 +195,15 @@ this.admission = admission;
             return former;
         }
         boolean gone = !answering && (seen.allAnswer() || nowNanos - answeringChangedAtNanos >= SILENCE.toNanos());
-if (!gone) { return known; }
-Group successor = elect(groups, group -> !group.isBlank() && (group.countShared(coexistingIds) == 0 || hasMostSeeds(group)));
-boolean admitted = successor.isEmpty() || successor.countShared(formerIds) > 0 || admission.admits(successor.lists, successor.countShared(coexistingIds) > 0);
-return admitted ? successor : Group.NONE;
+        if (!gone) {
+            return known;
+        }
+        Group successor = elect(
+                groups, group -> !group.isBlank() && (group.countShared(coexistingIds) == 0 || hasMostSeeds(group)));
+        boolean admitted = successor.isEmpty()
+                || successor.countShared(formerIds) > 0
+                || admission.admits(successor.lists, successor.countShared(coexistingIds) > 0);
+        return admitted ? successor : Group.NONE;
     }
 
     /** Rule 1. */
@@ -307,9 +316,11 @@ return admitted ? successor : Group.NONE;
     }
 
     /** Whether the selected deployment has listed the server with this ID. */
-public boolean isKnown(String id) { return knownIds.contains(id); }
+    public boolean isKnown(String id) {
+        return knownIds.contains(id);
+    }
 
-/** Whether only another deployment has listed the server with this ID. */
+    /** Whether only another deployment has listed the server with this ID. */
     public boolean isForeign(String id) {
         return !knownIds.contains(id) && (strays.ids.contains(id) || coexistingIds.contains(id));
     }

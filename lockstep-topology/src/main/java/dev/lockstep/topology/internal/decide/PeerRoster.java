@@ -39,7 +39,8 @@ public final class PeerRoster {
     private final Map<String, Long> heardAtNanos = new HashMap<>();
 
     /** Kept even if no report lists them, since a sentinel that returns may. Grows by one entry per replaced pod. */
-private final Set<String> replacedIds = new HashSet<>();
+    private final Set<String> replacedIds = new HashSet<>();
+
     private final Map<NodeAddress, Long> replicaSeenAtNanos = new HashMap<>();
 
     /** The most sentinels that were in contact at once, since all counted ones last were. */
@@ -95,7 +96,7 @@ private final Set<String> replacedIds = new HashSet<>();
         }
         groupSize = Math.max(groupSize, inContact.size());
         boolean isMajority = sawWholeGroup ? 2 * inContact.size() > groupSize : inContact.size() >= USUAL_GROUP_SIZE;
-if (!isMajority && 2 * inContact.size() < heardAtNanos.size()) {
+        if (!isMajority && 2 * inContact.size() < heardAtNanos.size()) {
             return;
         }
         // A new sentinel takes the place of the one that fell silent last.

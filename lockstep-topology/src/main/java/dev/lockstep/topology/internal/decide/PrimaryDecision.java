@@ -131,12 +131,17 @@ public record PrimaryDecision(
     }
 
     /** Whether the accepted primary has replaced this one, and a replica shows that it still runs. */
-private static boolean hasLivingSuccessor(NodeState former, AcceptedPrimary previous, ShardObservations observations) {
-return observations.histories().isDescendant(previous.replicationId(), replicationIdOf(former))
-&& observations.allNodes().stream().anyMatch(node -> node.isReachableReplica() && node.info() != null && node.info().linkUp() && previous.replicationId().equals(node.replicationId()));
-}
+    private static boolean hasLivingSuccessor(
+            NodeState former, AcceptedPrimary previous, ShardObservations observations) {
+        return observations.histories().isDescendant(previous.replicationId(), replicationIdOf(former))
+                && observations.allNodes().stream()
+                        .anyMatch(node -> node.isReachableReplica()
+                                && node.info() != null
+                                && node.info().linkUp()
+                                && previous.replicationId().equals(node.replicationId()));
+    }
 
-/** The node's replication ID; empty if it reports none. */
+    /** The node's replication ID; empty if it reports none. */
     private static String replicationIdOf(NodeState node) {
         return Objects.requireNonNullElse(node.replicationId(), "");
     }
@@ -222,7 +227,9 @@ return observations.histories().isDescendant(previous.replicationId(), replicati
                         && observations.histories().isDescendant(previous.replicationId(), replicationIdOf(followed));
                 boolean unrelated = observations.primaryAtSeed()
                         && !observations.histories().areRelated(previous.replicationId(), replicationIdOf(followed));
-                if (!(followsReplacedPrimary || unrelated) || (nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS && !hasLivingSuccessor(followed, previous, observations))) {
+                if (!(followsReplacedPrimary || unrelated)
+                        || (nowNanos - previous.verifiedAtNanos() >= GRACE_PERIOD_NANOS
+                                && !hasLivingSuccessor(followed, previous, observations))) {
                     return followsReplacedPrimary
                             ? acceptStale(followed.address(), previous, observations, nowNanos)
                             : accept(

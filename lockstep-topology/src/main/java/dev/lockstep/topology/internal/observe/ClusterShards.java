@@ -56,7 +56,7 @@ final class ClusterShards implements Shards {
     private final ProbeContext context;
     private final NodeProbes nodes;
     private final SuccessorGate gate;
-private final DeploymentSelector selector;
+    private final DeploymentSelector selector;
     private final Map<String, ShardTracker> trackersByShard = new LinkedHashMap<>();
     /** Unknown addresses that callers have reported, for example from a redirection. */
     private final Set<NodeAddress> addressesToDiscover = new HashSet<>();
@@ -82,14 +82,19 @@ private final DeploymentSelector selector;
         this.context = context;
         this.nodes = new NodeProbes(context);
         this.gate = new SuccessorGate(context);
-this.selector = Shards.newSelector(context, (successor, ranBeside) -> gate.admits(primariesOf(successor), ranBeside));
-}
+        this.selector =
+                Shards.newSelector(context, (successor, ranBeside) -> gate.admits(primariesOf(successor), ranBeside));
+    }
 
-/** The primaries of another cluster, by the map of one of its nodes. */
-private List<NodeAddress> primariesOf(List<MemberList> cluster) {
-NodeProbe reporter = Objects.requireNonNull(nodes.get(cluster.get(0).reporter()));
-return Objects.requireNonNull(reporter.slotMap()).nodes().stream().filter(ClusterNode::primary).map(node -> node.myself() ? reporter.address() : node.address()).filter(Objects::nonNull).toList();
-}
+    /** The primaries of another cluster, by the map of one of its nodes. */
+    private List<NodeAddress> primariesOf(List<MemberList> cluster) {
+        NodeProbe reporter = Objects.requireNonNull(nodes.get(cluster.get(0).reporter()));
+        return Objects.requireNonNull(reporter.slotMap()).nodes().stream()
+                .filter(ClusterNode::primary)
+                .map(node -> node.myself() ? reporter.address() : node.address())
+                .filter(Objects::nonNull)
+                .toList();
+    }
 
     /** Runs one cycle without blocking, and returns the time at which the next is due. */
     @Override
@@ -116,7 +121,7 @@ return Objects.requireNonNull(reporter.slotMap()).nodes().stream().filter(Cluste
             }
         }
         gate.remember(trackersByShard.values(), List.of());
-// While no slot has an owner, reconnect to the seeds (the addresses in the URI), which may lead to another
+        // While no slot has an owner, reconnect to the seeds (the addresses in the URI), which may lead to another
         // node next time.
         dueNanos = Math.min(
                 dueNanos, nodes.redial(probe -> hasNoSlotOwners() && isSeed(probe) && probe.isReachable(), nowNanos));
@@ -298,7 +303,8 @@ return Objects.requireNonNull(reporter.slotMap()).nodes().stream().filter(Cluste
     }
 
     private ShardTracker trackerOf(ShardLayout.ShardEntry entry) {
-        return trackersByShard.computeIfAbsent(entry.name(), name -> new ShardTracker(name, context, this::diagnosis, primary -> true));
+        return trackersByShard.computeIfAbsent(
+                entry.name(), name -> new ShardTracker(name, context, this::diagnosis, primary -> true));
     }
 
     /** The probe of a member; null if there is none, or another node answers at its address. */
@@ -423,10 +429,12 @@ return Objects.requireNonNull(reporter.slotMap()).nodes().stream().filter(Cluste
     }
 
     @Override
-public String refusal() { return gate.refusal(); }
+    public String refusal() {
+        return gate.refusal();
+    }
 
-@Override
-public List<SentinelView> sentinels() {
+    @Override
+    public List<SentinelView> sentinels() {
         return List.of();
     }
 

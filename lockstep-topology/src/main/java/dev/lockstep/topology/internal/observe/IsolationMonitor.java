@@ -74,7 +74,8 @@ final class IsolationMonitor {
 
     private OptionalLong lagSeconds(NodeProbe probe, ReplicationInfo primary) {
         return primary.replicas().stream()
-                .filter(replica -> replica.online() && aliases.canonical(replica.address()).equals(probe.address()))
+                .filter(replica ->
+                        replica.online() && aliases.canonical(replica.address()).equals(probe.address()))
                 .mapToLong(ReplicationInfo.AttachedReplica::lagSeconds)
                 .min();
     }

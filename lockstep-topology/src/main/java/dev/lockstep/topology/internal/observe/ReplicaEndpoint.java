@@ -1,10 +1,10 @@
 package dev.lockstep.topology.internal.observe;
 
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.decide.PrimaryDecision;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.UnkeptReason;
@@ -48,7 +48,9 @@ final class ReplicaEndpoint {
         if (info == null || info.linkUp()) {
             return false;
         }
-        return info.linkDownSeconds() < 0 ? nowNanos - startedAtNanos < FAILOVER.toNanos() : info.linkDownSeconds() < FAILOVER.toSeconds();
+        return info.linkDownSeconds() < 0
+                ? nowNanos - startedAtNanos < FAILOVER.toNanos()
+                : info.linkDownSeconds() < FAILOVER.toSeconds();
     }
 
     boolean isDetected() {
@@ -71,7 +73,16 @@ final class ReplicaEndpoint {
             return withoutPrimary;
         }
         Node node = replica.node();
-        Node anonymous = new Node(node.address(), null, null, node.reachable(), node.problem(), node.version(), false, node.cause(), node.problemMessage());
+        Node anonymous = new Node(
+                node.address(),
+                null,
+                null,
+                node.reachable(),
+                node.problem(),
+                node.version(),
+                false,
+                node.cause(),
+                node.problemMessage());
         return new Shard(withoutPrimary.name(), withoutPrimary.slots(), withoutPrimary.epoch(), anonymous, List.of());
     }
 

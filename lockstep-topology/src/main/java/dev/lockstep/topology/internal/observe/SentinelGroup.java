@@ -1,10 +1,5 @@
 package dev.lockstep.topology.internal.observe;
 
-import java.util.function.BinaryOperator;
-import java.util.HashMap;
-import java.time.Duration;
-import dev.lockstep.topology.internal.decide.SentinelContacts;
-import dev.lockstep.topology.internal.decide.PeerRoster;
 import dev.lockstep.topology.FailoverTiming;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SentinelView;
@@ -12,20 +7,24 @@ import dev.lockstep.topology.internal.decide.DeploymentSelector;
 import dev.lockstep.topology.internal.decide.FailoverEstimates;
 import dev.lockstep.topology.internal.decide.MemberList;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
+import dev.lockstep.topology.internal.decide.PeerRoster;
+import dev.lockstep.topology.internal.decide.SentinelContacts;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
 import dev.lockstep.topology.internal.probe.SentinelProbe;
 import dev.lockstep.topology.internal.probe.SentinelReport;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.BinaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -56,7 +55,15 @@ final class SentinelGroup {
     SentinelGroup(ProbeContext context, SuccessorGate gate) {
         this.context = context;
         this.seeds = context.deployment().seeds();
-        this.selector = Shards.newSelector(context, (successor, ranBeside) -> gate.admits(successor.stream().map(MemberList::primary).filter(Objects::nonNull).distinct().toList(), ranBeside));
+        this.selector = Shards.newSelector(
+                context,
+                (successor, ranBeside) -> gate.admits(
+                        successor.stream()
+                                .map(MemberList::primary)
+                                .filter(Objects::nonNull)
+                                .distinct()
+                                .toList(),
+                        ranBeside));
         seeds.forEach(this::add);
     }
 
@@ -222,10 +229,17 @@ final class SentinelGroup {
             String id = probe.id();
             if (report != null && id != null) {
                 Map<NodeAddress, Duration> downTimes = new HashMap<>();
-                report.contacts().replicaDownTimes().forEach((replica, downTime) -> downTimes.merge(
-                        context.aliases().canonical(replica), downTime, BinaryOperator.minBy(Comparator.<Duration>naturalOrder())));
-                reports.add(new PeerRoster.Report(id, context.aliases().canonical(report.namedPrimary().primary()),
-                        probe.reportPolledAtNanos(), new SentinelContacts(report.contacts().peers(), downTimes)));
+                report.contacts()
+                        .replicaDownTimes()
+                        .forEach((replica, downTime) -> downTimes.merge(
+                                context.aliases().canonical(replica),
+                                downTime,
+                                BinaryOperator.minBy(Comparator.<Duration>naturalOrder())));
+                reports.add(new PeerRoster.Report(
+                        id,
+                        context.aliases().canonical(report.namedPrimary().primary()),
+                        probe.reportPolledAtNanos(),
+                        new SentinelContacts(report.contacts().peers(), downTimes)));
             }
         }
         return reports;

@@ -1,6 +1,5 @@
 package dev.lockstep.topology.internal.observe;
 
-import java.util.function.Predicate;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
@@ -33,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -71,7 +71,7 @@ final class ShardTracker {
     private final String name;
     private final ProbeContext context;
     private final Supplier<Diagnosis> diagnosis;
-private final Predicate<NodeProbe> admission;
+    private final Predicate<NodeProbe> admission;
     private final Map<NodeAddress, NodeProbe> members = new LinkedHashMap<>();
     private final long startedAtNanos;
     /** Detects replica addresses at which an unrelated server answers, as can happen with a cloud provider's internal addresses. */
@@ -84,7 +84,7 @@ private final Predicate<NodeProbe> admission;
     private @Nullable String primaryRunId;
 
     private long answeredAtNanos;
-private boolean hadReplicas;
+    private boolean hadReplicas;
     /**
      * Whether another connection to the primary's address has reached a preferable primary, such as its successor, which the probe has not
      * reached yet.
@@ -94,11 +94,11 @@ private boolean hadReplicas;
     private Map<Promise, UnkeptReason> unkeptPromises = Map.of();
 
     /**
- * @param diagnosis explains why the deployment has no primary, for the outage warning
- * @param admission whether a primary with another replication ID may succeed the accepted one
- */
+     * @param diagnosis explains why the deployment has no primary, for the outage warning
+     * @param admission whether a primary with another replication ID may succeed the accepted one
+     */
     ShardTracker(String name, ProbeContext context, Supplier<Diagnosis> diagnosis, Predicate<NodeProbe> admission) {
-this.admission = admission;
+        this.admission = admission;
         this.name = name;
         this.context = context;
         this.diagnosis = diagnosis;
@@ -219,13 +219,15 @@ this.admission = admission;
                 processMayHaveChanged(),
                 formerProcessMayRemain());
         PrimaryDecision decision = PrimaryDecision.of(before, observations, nowNanos);
-if (!isAdmitted(before, decision.accepted())) { decision = new PrimaryDecision(before.asDemoted(), null, false); }
+        if (!isAdmitted(before, decision.accepted())) {
+            decision = new PrimaryDecision(before.asDemoted(), null, false);
+        }
         accepted = decision.accepted();
         NodeProbe primary = hasReachablePrimary() ? members.get(accepted.writableAddress()) : null;
         if (primary != null) {
             ReplicationInfo info = primary.info();
             primaryRunId = primary.runId();
-answeredAtNanos = primary.state().polledAtNanos();
+            answeredAtNanos = primary.state().polledAtNanos();
             seekingBetterPrimary = false;
             if (info != null && context.deployment().mode() == Deployment.Mode.STANDALONE) {
                 foreignServers.update(primary.state(), discoveredMembers(), context.histories());
@@ -238,14 +240,19 @@ answeredAtNanos = primary.state().polledAtNanos();
     }
 
     private boolean isAdmitted(AcceptedPrimary before, AcceptedPrimary after) {
-NodeProbe successor = members.get(after.primary());
-return successor == null || before.replicationId().isEmpty() || before.replicationId().equals(after.replicationId()) || admission.test(successor);
-}
+        NodeProbe successor = members.get(after.primary());
+        return successor == null
+                || before.replicationId().isEmpty()
+                || before.replicationId().equals(after.replicationId())
+                || admission.test(successor);
+    }
 
-/** When the last poll was sent that an accepted primary answered. */
-long answeredAtNanos() { return answeredAtNanos; }
+    /** When the last poll was sent that an accepted primary answered. */
+    long answeredAtNanos() {
+        return answeredAtNanos;
+    }
 
-/** The members whose addresses the user has not given. */
+    /** The members whose addresses the user has not given. */
     private List<NodeState> discoveredMembers() {
         return members.values().stream()
                 .filter(probe -> !context.deployment().seeds().contains(probe.address()))
@@ -412,9 +419,12 @@ long answeredAtNanos() { return answeredAtNanos; }
     }
 
     /** The process that last answered as the accepted primary. */
-@Nullable String primaryRunId() { return primaryRunId; }
+    @Nullable
+    String primaryRunId() {
+        return primaryRunId;
+    }
 
-String acceptedReplicationId() {
+    String acceptedReplicationId() {
         return accepted.replicationId();
     }
 

@@ -27,7 +27,11 @@ sealed interface Shards permits SingleShard, ClusterShards {
 
     static DeploymentSelector newSelector(ProbeContext context, DeploymentSelector.Admission admission) {
         return new DeploymentSelector(
-                context.purpose(), context.deployment().seeds(), context.connectTimeoutNanos(), admission, warnings(context));
+                context.purpose(),
+                context.deployment().seeds(),
+                context.connectTimeoutNanos(),
+                admission,
+                warnings(context));
     }
 
     /** Logs the warnings about addresses that lead to another deployment. */
@@ -63,9 +67,9 @@ sealed interface Shards permits SingleShard, ClusterShards {
     Diagnosis diagnosis();
 
     /** Why a primary that answers is not followed; usually empty. */
-String refusal();
+    String refusal();
 
-List<SentinelView> sentinels();
+    List<SentinelView> sentinels();
 
     /** The addresses at which sentinels or cluster nodes of another deployment answer. */
     List<NodeAddress> strayAddresses();
@@ -75,9 +79,11 @@ List<SentinelView> sentinels();
     FailoverTiming failoverTiming();
 
     /** Whether the address leads to replicas, and no failover is about to change that. */
-default boolean expectsNoPrimary() { return false; }
+    default boolean expectsNoPrimary() {
+        return false;
+    }
 
-/** The primary, if sentinels behind a network partition may have replaced it; else null. */
+    /** The primary, if sentinels behind a network partition may have replaced it; else null. */
     default @Nullable NodeAddress isolatedPrimary() {
         return null;
     }

@@ -1,7 +1,5 @@
 package dev.lockstep.topology.internal.observe;
 
-import java.util.Objects;
-import dev.lockstep.topology.internal.decide.WatcherPurpose;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.FailoverTiming;
 import dev.lockstep.topology.Message;
@@ -16,10 +14,10 @@ import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.connect.Problem;
 import dev.lockstep.topology.internal.decide.AnnouncedAddress;
-import dev.lockstep.topology.internal.decide.IsolationDetector;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
 import dev.lockstep.topology.internal.decide.PrimaryDecision;
 import dev.lockstep.topology.internal.decide.UnrelatedSeedDetector;
+import dev.lockstep.topology.internal.decide.WatcherPurpose;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
 import dev.lockstep.topology.internal.probe.UnkeptReason;
@@ -29,7 +27,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -58,8 +56,8 @@ final class SingleShard implements Shards {
     private final @Nullable SentinelGroup sentinels;
 
     private final NodeProbes nodes;
-private final SuccessorGate gate;
-private final ReplicaEndpoint replicaEndpoint;
+    private final SuccessorGate gate;
+    private final ReplicaEndpoint replicaEndpoint;
     private final ShardTracker tracker;
     /** Opens test connections to notice that the seed leads to a newer primary while the old primary still replies. */
     private final AddressMoveDetector moveDetector;
@@ -71,9 +69,9 @@ private final ReplicaEndpoint replicaEndpoint;
     private final Map<NodeAddress, String> runIdByAddress = new HashMap<>();
 
     /** The addresses other than seeds at which processes have answered, by run ID. The primary's outlasts its membership. */
-private final Map<String, NodeAddress> ownAddressByRunId = new HashMap<>();
+    private final Map<String, NodeAddress> ownAddressByRunId = new HashMap<>();
 
-/** The replication ID of the reachable standalone primary; empty while there is none. */
+    /** The replication ID of the reachable standalone primary; empty while there is none. */
     private String primaryReplicationId = "";
 
     /** When the primary last listed each hidden replica. It stays a member for a while, or its failure would go unnoticed. */
@@ -86,13 +84,13 @@ private final Map<String, NodeAddress> ownAddressByRunId = new HashMap<>();
         this.context = context;
         this.nodes = new NodeProbes(context);
         this.gate = new SuccessorGate(context);
-this.replicaEndpoint = new ReplicaEndpoint(context.nanoClock().getAsLong());
-Deployment deployment = context.deployment();
-this.sentinels = deployment.mode() == Deployment.Mode.SENTINEL ? new SentinelGroup(context, gate) : null;
+        this.replicaEndpoint = new ReplicaEndpoint(context.nanoClock().getAsLong());
+        Deployment deployment = context.deployment();
+        this.sentinels = deployment.mode() == Deployment.Mode.SENTINEL ? new SentinelGroup(context, gate) : null;
         this.isolation = sentinels == null ? null : new IsolationMonitor(sentinels, context.aliases());
-String name = deployment.primaryName();
-        this.tracker =
-                new ShardTracker(name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis, this::admits);
+        String name = deployment.primaryName();
+        this.tracker = new ShardTracker(
+                name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis, this::admits);
         this.moveDetector = new AddressMoveDetector(context, this::onBetterPrimary);
         this.seedReconnector = new SeedReconnector(context, nodes);
         this.unrelatedSeeds = new UnrelatedSeedDetector(context.histories(), Shards.warnings(context));
@@ -114,8 +112,10 @@ String name = deployment.primaryName();
                         context.aliases().canonical(probe.address()).equals(probe.address()) && !isForeign(probe))
                 .toList());
         replicaEndpoint.update(onlySeedWithoutPrimary(), nowNanos);
-if (replicaEndpoint.isServing()) { return pollReplicaEndpoint(nowNanos); }
-dueNanos = Math.min(dueNanos, tracker.pollMembers(nowNanos));
+        if (replicaEndpoint.isServing()) {
+            return pollReplicaEndpoint(nowNanos);
+        }
+        dueNanos = Math.min(dueNanos, tracker.pollMembers(nowNanos));
         // An alias among the seeds and a foreign server are polled too, since their addresses may be repointed.
         for (NodeProbe probe : nodes.all()) {
             if ((isSeed(probe) || isForeign(probe)) && !tracker.members().contains(probe)) {
@@ -127,12 +127,16 @@ dueNanos = Math.min(dueNanos, tracker.pollMembers(nowNanos));
         boolean primaryChanged = tracker.decidePrimary(
                 namedPrimaries(), reporterCount(), primaryUnflagged, isDiscoveryComplete(nowNanos), nowNanos);
         replicaEndpoint.update(onlySeedWithoutPrimary(), nowNanos);
-gate.remember(List.of(tracker), sentinels == null ? List.of() : sentinels.probes());
-if (sentinels != null && tracker.isVerified()) {
+        gate.remember(List.of(tracker), sentinels == null ? List.of() : sentinels.probes());
+        if (sentinels != null && tracker.isVerified()) {
             sentinels.selector().commit();
         }
         NodeProbe accepted = nodes.get(tracker.acceptedAddress());
-if (isolation == null) { detectUnrelatedSeeds(nowNanos); } else if (accepted != null) { isolation.update(accepted, tracker, nowNanos); }
+        if (isolation == null) {
+            detectUnrelatedSeeds(nowNanos);
+        } else if (accepted != null) {
+            isolation.update(accepted, tracker, nowNanos);
+        }
         dueNanos = Math.min(dueNanos, nodes.redial(this::shouldRedialSeed, nowNanos));
         NodeProbe primary = standaloneClientPrimary();
         if (primary != null) {
@@ -145,28 +149,33 @@ if (isolation == null) { detectUnrelatedSeeds(nowNanos); } else if (accepted != 
     }
 
     /** The address of a client that has just one, until a primary is accepted; else null. */
-private @Nullable NodeProbe onlySeedWithoutPrimary() {
-List<NodeAddress> seeds = context.deployment().seeds();
-boolean applies = context.purpose() == WatcherPurpose.CLIENT && sentinels == null && seeds.size() == 1;
-return applies && tracker.acceptedAddress() == null ? nodes.get(seeds.get(0)) : null;
-}
+    private @Nullable NodeProbe onlySeedWithoutPrimary() {
+        List<NodeAddress> seeds = context.deployment().seeds();
+        boolean applies = context.purpose() == WatcherPurpose.CLIENT && sentinels == null && seeds.size() == 1;
+        return applies && tracker.acceptedAddress() == null ? nodes.get(seeds.get(0)) : null;
+    }
 
-/** That is no outage, so the polls are the usual ones. */
-private long pollReplicaEndpoint(long nowNanos) {
-NodeProbe seed = Objects.requireNonNull(onlySeedWithoutPrimary());
-return Math.min(seed.poll(nowNanos, context.healthyIntervalNanos(), /* failoverSuspected= */ false), nodes.redial(probe -> !replicaEndpoint.isSettled(), nowNanos));
-}
+    /** That is no outage, so the polls are the usual ones. */
+    private long pollReplicaEndpoint(long nowNanos) {
+        NodeProbe seed = Objects.requireNonNull(onlySeedWithoutPrimary());
+        return Math.min(
+                seed.poll(nowNanos, context.healthyIntervalNanos(), /* failoverSuspected= */ false),
+                nodes.redial(probe -> !replicaEndpoint.isSettled(), nowNanos));
+    }
 
-@Override
-public boolean expectsNoPrimary() { return replicaEndpoint.isSettled(); }
+    @Override
+    public boolean expectsNoPrimary() {
+        return replicaEndpoint.isSettled();
+    }
 
-/** The group's own sentinels vouch for a server. */
-private boolean admits(NodeProbe primary) {
-String runId = primary.runId();
-return (sentinels != null && runId != null && sentinels.selector().isKnown(runId)) || gate.admits(primary, tracker.members());
-}
+    /** The group's own sentinels vouch for a server. */
+    private boolean admits(NodeProbe primary) {
+        String runId = primary.runId();
+        return (sentinels != null && runId != null && sentinels.selector().isKnown(runId))
+                || gate.admits(primary, tracker.members());
+    }
 
-private void detectUnrelatedSeeds(long nowNanos) {
+    private void detectUnrelatedSeeds(long nowNanos) {
         NodeProbe primary = nodes.get(tracker.acceptedAddress());
         for (NodeProbe probe : tracker.members()) {
             if (primary != null && probe != primary && isSeed(probe)) {
@@ -287,16 +296,26 @@ private void detectUnrelatedSeeds(long nowNanos) {
             moveDetector.checkOtherConnection(address, info);
         }
         // The probe's connection may be the last way to tell that the successor still answers.
-boolean staysWithSuccessor = addressMoved && info != null && address.equals(tracker.acceptedAddress()) && isReplacedPrimary(info) && !ownAddressByRunId.containsKey(tracker.primaryRunId());
-if (staysWithSuccessor) {
-gate.refuse("New connections to " + address + " reach a former primary, although the one that replaced it still answers. Correct the DNS record or the load balancer. To use the former primary and lose the writes since the failover, stop its successor");
-}
-nodes.onConnectionMismatch(address, isSuccessor || (addressMoved && !staysWithSuccessor), nowNanos);
-}
+        boolean staysWithSuccessor = addressMoved
+                && info != null
+                && address.equals(tracker.acceptedAddress())
+                && isReplacedPrimary(info)
+                && !ownAddressByRunId.containsKey(tracker.primaryRunId());
+        if (staysWithSuccessor) {
+            gate.refuse(
+                    "New connections to " + address
+                            + " reach a former primary, although the one that replaced it still answers. Correct the DNS record or the load balancer. To use the former primary and lose the writes since the failover, stop its successor");
+        }
+        nodes.onConnectionMismatch(address, isSuccessor || (addressMoved && !staysWithSuccessor), nowNanos);
+    }
 
-private boolean isReplacedPrimary(ReplicationInfo info) {
-return tracker.hasReachablePrimary() && info.role() == Role.PRIMARY && context.histories().isDescendant(tracker.acceptedReplicationId(), info.position().replicationId());
-}
+    private boolean isReplacedPrimary(ReplicationInfo info) {
+        return tracker.hasReachablePrimary()
+                && info.role() == Role.PRIMARY
+                && context.histories()
+                        .isDescendant(
+                                tracker.acceptedReplicationId(), info.position().replicationId());
+    }
 
     /** The client guarantees that this shard cannot support, each with its reason. */
     @Override
@@ -314,13 +333,17 @@ return tracker.hasReachablePrimary() && info.role() == Role.PRIMARY && context.h
                 runIdByAddress.remove(probe.address());
             } else {
                 runIdByAddress.put(probe.address(), runId);
-if (sentinels == null && !isSeed(probe)) { ownAddressByRunId.put(runId, probe.address()); }
+                if (sentinels == null && !isSeed(probe)) {
+                    ownAddressByRunId.put(runId, probe.address());
+                }
                 canonicalByRunId.merge(
                         runId, probe.address(), (one, other) -> chooseCanonical(one, other, listedBySentinels));
             }
         }
         runIdByAddress.values().retainAll(canonicalByRunId.keySet());
-ownAddressByRunId.keySet().removeIf(runId -> !canonicalByRunId.containsKey(runId) && !runId.equals(tracker.primaryRunId()));
+        ownAddressByRunId
+                .keySet()
+                .removeIf(runId -> !canonicalByRunId.containsKey(runId) && !runId.equals(tracker.primaryRunId()));
         Map<NodeAddress, NodeAddress> aliases = new HashMap<>();
         runIdByAddress.forEach((address, runId) -> {
             NodeAddress canonical = canonicalByRunId.get(runId);
@@ -363,9 +386,11 @@ ownAddressByRunId.keySet().removeIf(runId -> !canonicalByRunId.containsKey(runId
             listed.add(tracker.acceptedAddress());
         }
         // The seed may have led back to a replaced primary, whose successor still answers at its own address.
-NodeAddress ownAddress = ownAddressByRunId.get(tracker.primaryRunId());
-if (ownAddress != null && !tracker.isVerified()) { listed.add(ownAddress); }
-ReplicationInfo info = primary == null || isForeign(primary) ? null : primary.info();
+        NodeAddress ownAddress = ownAddressByRunId.get(tracker.primaryRunId());
+        if (ownAddress != null && !tracker.isVerified()) {
+            listed.add(ownAddress);
+        }
+        ReplicationInfo info = primary == null || isForeign(primary) ? null : primary.info();
         String currentReplicationId = sentinels == null && authoritative && info != null
                 ? info.position().replicationId()
                 : "";
@@ -503,9 +528,9 @@ ReplicationInfo info = primary == null || isForeign(primary) ? null : primary.in
     @Override
     public void suspect(NodeAddress address, String reason, long nowNanos) {
         tracker.suspect(address, reason, nowNanos);
-if (replicaEndpoint.isServing()) {
-nodes.onAddressMoved(address, nowNanos); // it may lead to a primary by now
-}
+        if (replicaEndpoint.isServing()) {
+            nodes.onAddressMoved(address, nowNanos); // it may lead to a primary by now
+        }
         if (sentinels != null && address.equals(tracker.acceptedAddress())) {
             sentinels.pollNow();
         }
@@ -547,10 +572,12 @@ nodes.onAddressMoved(address, nowNanos); // it may lead to a primary by now
     }
 
     @Override
-public String refusal() { return gate.refusal(); }
+    public String refusal() {
+        return gate.refusal();
+    }
 
-@Override
-public List<SentinelView> sentinels() {
+    @Override
+    public List<SentinelView> sentinels() {
         return sentinels == null ? List.of() : sentinels.views();
     }
 

@@ -1,22 +1,20 @@
 package dev.lockstep.topology.internal.observe;
 
-import dev.lockstep.topology.internal.probe.SentinelProbe;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.CutOverMarks;
 import dev.lockstep.topology.internal.probe.DataInspection;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
+import dev.lockstep.topology.internal.probe.SentinelProbe;
 import java.time.Duration;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -56,7 +54,7 @@ final class SuccessorGate {
     private final Set<String> ownRunIds = new HashSet<>();
 
     private final Set<String> ownReplicationIds = new HashSet<>();
-private final Set<NodeAddress> ownAddresses = new HashSet<>();
+    private final Set<NodeAddress> ownAddresses = new HashSet<>();
 
     /** The processes that have shown older data. A later sample may miss it. */
     private final Set<String> strangerRunIds = new HashSet<>();
@@ -67,22 +65,22 @@ private final Set<NodeAddress> ownAddresses = new HashSet<>();
 
     SuccessorGate(ProbeContext context) {
         this.context = context;
-ownAddresses.addAll(context.deployment().seeds());
+        ownAddresses.addAll(context.deployment().seeds());
     }
 
     /** Records the servers of the deployment that is followed now. */
     void remember(Collection<ShardTracker> trackers, List<SentinelProbe> sentinels) {
-shards = trackers;
+        shards = trackers;
         for (ShardTracker shard : trackers) {
             String replicationId = shard.acceptedReplicationId();
             if (shard.hasReachablePrimary() && !replicationId.isEmpty()) {
                 ownReplicationIds.add(replicationId);
-sentinels.forEach(sentinel -> ownAddresses.add(sentinel.address()));
+                sentinels.forEach(sentinel -> ownAddresses.add(sentinel.address()));
                 for (NodeProbe member : shard.members()) {
                     String runId = member.runId();
                     if (runId != null && replicationId.equals(member.state().replicationId())) {
                         ownRunIds.add(runId);
-ownAddresses.add(member.address());
+                        ownAddresses.add(member.address());
                     }
                 }
             }
@@ -97,7 +95,9 @@ ownAddresses.add(member.address());
                 || startedAtNanos == null
                 || isAfterLastAnswer(startedAtNanos)
                 || isOwnHistory(replicationId)
-                || members.stream().anyMatch(member -> ownRunIds.contains(member.runId()) && replicationId.equals(member.state().replicationId()))
+                || members.stream()
+                        .anyMatch(member -> ownRunIds.contains(member.runId())
+                                && replicationId.equals(member.state().replicationId()))
                 || admits(List.of(primary.address()), primary.runId(), /* ranBeside= */ false);
     }
 
@@ -142,7 +142,8 @@ ownAddresses.add(member.address());
             candidates.clear();
             return true;
         }
-        refuse("The address now leads to another deployment: " + strangers + " had unrelated data while the previous one"
+        refuse("The address now leads to another deployment: " + strangers
+                + " had unrelated data while the previous one"
                 + " still answered, and no cut-over from that one is recorded there. If this is a mistake, correct the URI"
                 + " or its DNS records. To use the other deployment, restart this process");
         return false;
@@ -163,19 +164,27 @@ ownAddresses.add(member.address());
         candidate.endedAtNanos = context.nanoClock().getAsLong();
         candidate.result = result;
         String runId = result == null ? null : result.runId();
-        if (result != null && runId != null && !isAfterLastAnswer(candidate.endedAtNanos - result.dataAge().toNanos())) {
+        if (result != null
+                && runId != null
+                && !isAfterLastAnswer(candidate.endedAtNanos - result.dataAge().toNanos())) {
             strangerRunIds.add(runId);
         }
     }
 
     private boolean hasForeignData(DataInspection server, boolean ranBeside) {
-        return server.keyCount() > 0 && !ownRunIds.contains(server.runId()) && (ranBeside || strangerRunIds.contains(server.runId()));
+        return server.keyCount() > 0
+                && !ownRunIds.contains(server.runId())
+                && (ranBeside || strangerRunIds.contains(server.runId()));
     }
 
     /** The shards of a cluster may have ended one after another, so the first counts. */
     private boolean isAfterLastAnswer(long atNanos) {
-        long toleranceNanos = context.deployment().mode() == Deployment.Mode.STANDALONE ? ROLLING_UPDATE_NANOS : CLOCK_TOLERANCE_NANOS;
-        return shards.stream().anyMatch(shard -> shard.acceptedAddress() != null && atNanos - shard.answeredAtNanos() >= -toleranceNanos);
+        long toleranceNanos = context.deployment().mode() == Deployment.Mode.STANDALONE
+                ? ROLLING_UPDATE_NANOS
+                : CLOCK_TOLERANCE_NANOS;
+        return shards.stream()
+                .anyMatch(shard ->
+                        shard.acceptedAddress() != null && atNanos - shard.answeredAtNanos() >= -toleranceNanos);
     }
 
     private boolean isOwnHistory(String replicationId) {
@@ -185,13 +194,15 @@ ownAddresses.add(member.address());
     private boolean hasMarkOfOwnDeployment(DataInspection server) {
         return server.cutOverMarks().stream().anyMatch(mark -> {
             List<String> replicationIds = CutOverMarks.replicationIdsOf(mark);
-            return replicationIds.isEmpty() ? namesOwnAddress(mark) : replicationIds.stream().anyMatch(this::isOwnHistory);
+            return replicationIds.isEmpty()
+                    ? namesOwnAddress(mark)
+                    : replicationIds.stream().anyMatch(this::isOwnHistory);
         });
     }
 
     private boolean namesOwnAddress(String mark) {
-List<String> words = List.of(mark.split("[ /@,?#]", -1));
-return ownAddresses.stream().map(NodeAddress::toString).anyMatch(words::contains);
+        List<String> words = List.of(mark.split("[ /@,?#]", -1));
+        return ownAddresses.stream().map(NodeAddress::toString).anyMatch(words::contains);
     }
 
     /** Records why calls wait although a primary answers, and logs each new reason. */

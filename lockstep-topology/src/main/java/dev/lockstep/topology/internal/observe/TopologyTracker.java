@@ -83,7 +83,7 @@ public final class TopologyTracker {
 
     private volatile boolean expectsNoPrimary;
 
-public TopologyTracker(ProbeContext context, Listener listener) {
+    public TopologyTracker(ProbeContext context, Listener listener) {
         this.context = context;
         this.listener = listener;
         this.shards = Shards.of(context);
@@ -117,11 +117,15 @@ public TopologyTracker(ProbeContext context, Listener listener) {
     }
 
     /** Why a primary that answers is not followed; usually empty. Only for the watcher's thread. */
-public String refusal() { return shards.refusal(); }
+    public String refusal() {
+        return shards.refusal();
+    }
 
-public boolean expectsNoPrimary() { return expectsNoPrimary; }
+    public boolean expectsNoPrimary() {
+        return expectsNoPrimary;
+    }
 
-public Diagnosis diagnosis() {
+    public Diagnosis diagnosis() {
         return shards.diagnosis();
     }
 
@@ -263,7 +267,7 @@ public Diagnosis diagnosis() {
         sentinels = shards.sentinels();
         strayAddresses = shards.strayAddresses();
         failoverTiming = shards.failoverTiming();
-expectsNoPrimary = shards.expectsNoPrimary();
+        expectsNoPrimary = shards.expectsNoPrimary();
         Topology before = current;
         List<Shard> latestShards = shards.shards();
         TopologyStructure newStructure = TopologyStructure.of(latestShards);

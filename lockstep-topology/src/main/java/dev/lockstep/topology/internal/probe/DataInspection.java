@@ -33,10 +33,14 @@ public record DataInspection(@Nullable String runId, long keyCount, Duration dat
 
     /** Asks on a connection of its own, and changes nothing. */
     public static CompletableFuture<DataInspection> of(NodeAddress address, ProbeContext context) {
-        return context.dialer().connect(address).toCompletableFuture().thenCompose(connection -> inspect(connection, context));
+        return context.dialer()
+                .connect(address)
+                .toCompletableFuture()
+                .thenCompose(connection -> inspect(connection, context));
     }
 
-    private static CompletableFuture<DataInspection> inspect(StatefulRedisConnection<String, String> connection, ProbeContext context) {
+    private static CompletableFuture<DataInspection> inspect(
+            StatefulRedisConnection<String, String> connection, ProbeContext context) {
         RedisAsyncCommands<String, String> commands = connection.async();
         CompletableFuture<DataInspection> inspection = ErrorReplies.nullIfUnavailable(dispatchForText(commands, "INFO"))
                 .thenCompose(text -> {
@@ -45,11 +49,13 @@ public record DataInspection(@Nullable String runId, long keyCount, Duration dat
                     long keyCount = Keyspace.totalKeys(Keyspace.of(info));
                     long uptime = info.number("uptime_in_seconds", 0);
                     if (keyCount == 0) {
-                        return CompletableFuture.completedFuture(new DataInspection(runId, 0, Duration.ZERO, List.of()));
+                        return CompletableFuture.completedFuture(
+                                new DataInspection(runId, 0, Duration.ZERO, List.of()));
                     }
                     return longestIdleSeconds(commands)
                             .thenApply(idle -> Duration.ofSeconds(idle == UNKNOWN ? uptime : Math.min(idle, uptime)))
-                            .thenCompose(age -> readMarks(commands, context.deployment().database())
+                            .thenCompose(age -> readMarks(
+                                            commands, context.deployment().database())
                                     .thenApply(marks -> new DataInspection(runId, keyCount, age, marks)));
                 });
         StallAwareTimeout.start(
@@ -75,9 +81,12 @@ public record DataInspection(@Nullable String runId, long keyCount, Duration dat
         return longest;
     }
 
-    private static CompletableFuture<List<String>> readMarks(RedisAsyncCommands<String, String> commands, int database) {
-        CompletableFuture<String> selected = database == 0 ? CompletableFuture.completedFuture("OK") : dispatchForText(commands, "SELECT", "0");
-        return selected.thenCompose(done -> dispatch(commands, new ValueListOutput<>(StringCodec.UTF8), "HVALS", CutOverMarks.KEY))
+    private static CompletableFuture<List<String>> readMarks(
+            RedisAsyncCommands<String, String> commands, int database) {
+        CompletableFuture<String> selected =
+                database == 0 ? CompletableFuture.completedFuture("OK") : dispatchForText(commands, "SELECT", "0");
+        return selected.thenCompose(
+                        done -> dispatch(commands, new ValueListOutput<>(StringCodec.UTF8), "HVALS", CutOverMarks.KEY))
                 .exceptionally(failure -> List.of());
     }
 }

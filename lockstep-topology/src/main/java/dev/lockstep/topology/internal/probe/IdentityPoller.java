@@ -18,7 +18,8 @@ final class IdentityPoller {
     record Identity(
             @Nullable String runId,
             @Nullable String version,
-            @Nullable String mode, long uptimeSeconds) {
+            @Nullable String mode,
+            long uptimeSeconds) {
 
         static Identity parse(@Nullable String infoServer) {
             InfoText text = new InfoText(infoServer == null ? "" : infoServer);
@@ -28,7 +29,7 @@ final class IdentityPoller {
                     runId == null || runId.isEmpty() ? null : runId,
                     Objects.toString(ServerVersion.ofAnyProduct(text), null),
                     mode != null ? mode : text.field("server_mode"), // Valkey's name
-text.number("uptime_in_seconds", -1));
+                    text.number("uptime_in_seconds", -1));
         }
     }
 

@@ -45,8 +45,9 @@ final class InfoSections {
     }
 
     private static CompletableFuture<@Nullable String> hello(RedisAsyncCommands<String, String> commands) {
-        return ErrorReplies.nullIfUnavailable(AdminConnection.dispatch(commands, new NestedMultiOutput<>(StringCodec.UTF8), "HELLO")
-                .thenApply(InfoSections::asInfo));
+        return ErrorReplies.nullIfUnavailable(
+                AdminConnection.dispatch(commands, new NestedMultiOutput<>(StringCodec.UTF8), "HELLO")
+                        .thenApply(InfoSections::asInfo));
     }
 
     private static String asInfo(List<Object> hello) {

@@ -13,7 +13,6 @@ import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Standing;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.internal.AdminConnection;
-import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.PollBudget;
 import dev.lockstep.topology.internal.connect.ConnectionStyle;
@@ -99,17 +98,17 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
 
     private long statusPolledAtNanos;
     private long primarySinceNanos;
-private @Nullable Long startedAtNanos;
+    private @Nullable Long startedAtNanos;
     /** Null until the process has replied as a primary, and in strict mode. */
     private @Nullable PrimaryCapabilities capabilities;
     /** Null while the node is not suspected. */
     private @Nullable Long suspectedAtNanos;
 
     /** Replaced with the connection, so that a new permission is noticed. */
-private InfoSections infoSections;
+    private InfoSections infoSections;
 
-private int replicaConnectionCount;
-private boolean promotable = true;
+    private int replicaConnectionCount;
+    private boolean promotable = true;
     private volatile @Nullable Duration nodeTimeout;
 
     public NodeProbe(NodeAddress address, ProbeContext context) {
@@ -125,7 +124,7 @@ private boolean promotable = true;
                 schedule.readsNodeTimeout(),
                 schedule.reportListener() != null);
         this.infoSections = new InfoSections(context.purpose());
-this.slotMapPoller = new SlotMapPoller(address, context);
+        this.slotMapPoller = new SlotMapPoller(address, context);
         DataListener listener = schedule.dataListener();
         this.keyspacePoller = listener == null ? null : new KeyspacePoller(address, listener);
     }
@@ -134,7 +133,7 @@ this.slotMapPoller = new SlotMapPoller(address, context);
     public void onConnected(StatefulRedisConnection<String, String> connection) {
         super.onConnected(connection);
         infoSections = new InfoSections(context.purpose());
-identityPoller.onConnected();
+        identityPoller.onConnected();
         slotMapPoller.onConnected();
     }
 
@@ -240,8 +239,10 @@ identityPoller.onConnected();
                 slotMapPoller.onReply(slotMap, polledAtNanos());
             }
             updateStatus(parseStatus(result.text(Query.REPLICATION)));
-            if (result.texts().containsKey(Query.SERVER)) { replicaConnectionCount = isReplica() ? replicaConnectionCount + 1 : 0; }
-updateConnectionCount(result.text(Query.CLIENTS));
+            if (result.texts().containsKey(Query.SERVER)) {
+                replicaConnectionCount = isReplica() ? replicaConnectionCount + 1 : 0;
+            }
+            updateConnectionCount(result.text(Query.CLIENTS));
             publishKeyspace(result.text(Query.KEYSPACE));
             publishReport(Objects.toString(result.text(Query.PERSISTENCE), ""));
         } catch (IllegalArgumentException e) {
@@ -251,7 +252,10 @@ updateConnectionCount(result.text(Query.CLIENTS));
 
     private void identify(Identity identity) {
         boolean sameProcess = identityPoller.onReply(identity);
-startedAtNanos = identity.uptimeSeconds() < 0 ? null : context.nanoClock().getAsLong() - Duration.ofSeconds(identity.uptimeSeconds()).toNanos();
+        startedAtNanos = identity.uptimeSeconds() < 0
+                ? null
+                : context.nanoClock().getAsLong()
+                        - Duration.ofSeconds(identity.uptimeSeconds()).toNanos();
         if (!sameProcess) {
             status = null;
         }
@@ -413,9 +417,11 @@ startedAtNanos = identity.uptimeSeconds() < 0 ? null : context.nanoClock().getAs
     }
 
     /** When the process has started; null if it does not tell. */
-public @Nullable Long startedAtNanos() { return startedAtNanos; }
+    public @Nullable Long startedAtNanos() {
+        return startedAtNanos;
+    }
 
-public boolean isSuspected() {
+    public boolean isSuspected() {
         return suspectedAtNanos != null;
     }
 
@@ -443,9 +449,11 @@ public boolean isSuspected() {
     }
 
     /** Whether so many consecutive connections have reached a replica that the address is unlikely to lead to a primary too. */
-public boolean leadsOnlyToReplicas() { return isReplica() && replicaConnectionCount >= CONNECTIONS_TO_CONFIRM_SINGLE_SERVER; }
+    public boolean leadsOnlyToReplicas() {
+        return isReplica() && replicaConnectionCount >= CONNECTIONS_TO_CONFIRM_SINGLE_SERVER;
+    }
 
-public void resetSameProcessCount() {
+    public void resetSameProcessCount() {
         identityPoller.resetSameRunIdCount();
     }
 

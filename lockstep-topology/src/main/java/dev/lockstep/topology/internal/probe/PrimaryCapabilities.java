@@ -29,8 +29,9 @@ record PrimaryCapabilities(
 
     private static final UnkeptReason NO_HISTORY_REASON =
             UnkeptReason.limitation(Message.of("topology.guarantee.no-replication-id"));
-    private static final UnkeptReason INFO_FORBIDDEN_REASON = UnkeptReason.missingPermission(Message.of("topology.guarantee.info-forbidden"));
-private static final UnkeptReason DATA_ONLY_REASON =
+    private static final UnkeptReason INFO_FORBIDDEN_REASON =
+            UnkeptReason.missingPermission(Message.of("topology.guarantee.info-forbidden"));
+    private static final UnkeptReason DATA_ONLY_REASON =
             UnkeptReason.limitation(Message.of("topology.guarantee.no-handshake"));
 
     /** For an endpoint that accepts only PING and data commands. */

@@ -1,19 +1,19 @@
 package dev.lockstep.topology.internal.probe;
 
-import java.util.Objects;
-import dev.lockstep.topology.internal.decide.SentinelContacts;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Failures;
 import dev.lockstep.topology.internal.decide.FailoverEstimates;
 import dev.lockstep.topology.internal.decide.MemberList;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
+import dev.lockstep.topology.internal.decide.SentinelContacts;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
@@ -42,7 +42,7 @@ public record SentinelReport(
         int addresslessSentinelCount,
         @Nullable Duration downAfter,
         Set<String> runIds,
- SentinelContacts contacts) {
+        SentinelContacts contacts) {
 
     /**
      * The servers of this sentinel's group. A sentinel's ID alone proves nothing: some charts derive it from the pod's name, and a sentinel
@@ -84,12 +84,12 @@ public record SentinelReport(
             }
             List<NodeAddress> replicaAddresses = new ArrayList<>();
             Set<NodeAddress> priorityZeroReplicas = new HashSet<>();
-Map<NodeAddress, Duration> replicaDownTimes = new HashMap<>();
+            Map<NodeAddress, Duration> replicaDownTimes = new HashMap<>();
             for (Map<String, String> replica : replicas) {
                 NodeAddress announced = parseAddress(replica.get("ip"), replica.get("port"));
                 if (announced != null) {
                     replicaAddresses.add(translation.apply(announced));
-replicaDownTimes.put(translation.apply(announced), parseAge(replica.get("s-down-time")));
+                    replicaDownTimes.put(translation.apply(announced), parseAge(replica.get("s-down-time")));
                     if ("0".equals(replica.get("slave-priority"))) {
                         priorityZeroReplicas.add(translation.apply(announced));
                     }
@@ -97,16 +97,20 @@ replicaDownTimes.put(translation.apply(announced), parseAge(replica.get("s-down-
             }
             Map<String, NodeAddress> otherSentinels = new HashMap<>();
             Map<String, SentinelContacts.Peer> peers = new HashMap<>();
-int addresslessSentinelCount = 0;
+            int addresslessSentinelCount = 0;
             for (Map<String, String> sentinel : sentinels) {
                 NodeAddress announced = parseAddress(sentinel.get("ip"), sentinel.get("port"));
                 if (announced == null) {
                     addresslessSentinelCount++;
                 } else {
                     String runId = sentinel.getOrDefault("runid", "");
-String id = runId.isEmpty() ? translation.apply(announced).toString() : runId;
-otherSentinels.put(id, translation.apply(announced));
-peers.put(id, new SentinelContacts.Peer(parseAge(sentinel.get("last-hello-message")), !"sentinel".equals(sentinel.get("flags"))));
+                    String id = runId.isEmpty() ? translation.apply(announced).toString() : runId;
+                    otherSentinels.put(id, translation.apply(announced));
+                    peers.put(
+                            id,
+                            new SentinelContacts.Peer(
+                                    parseAge(sentinel.get("last-hello-message")),
+                                    !"sentinel".equals(sentinel.get("flags"))));
                 }
             }
             return new SentinelReport(
@@ -121,12 +125,13 @@ peers.put(id, new SentinelContacts.Peer(parseAge(sentinel.get("last-hello-messag
                     Stream.concat(Stream.of(master), replicas.stream())
                             .map(node -> node.getOrDefault("runid", ""))
                             .filter(runId -> !runId.isEmpty())
-                            .collect(Collectors.toSet()), new SentinelContacts(peers, replicaDownTimes));
-}
+                            .collect(Collectors.toSet()),
+                    new SentinelContacts(peers, replicaDownTimes));
+        }
 
-private static Duration parseAge(@Nullable String millis) {
-return Objects.requireNonNullElse(FailoverEstimates.parseMillis(millis), Duration.ZERO);
-}
+        private static Duration parseAge(@Nullable String millis) {
+            return Objects.requireNonNullElse(FailoverEstimates.parseMillis(millis), Duration.ZERO);
+        }
 
         private static long parseEpoch(@Nullable String text) {
             try {

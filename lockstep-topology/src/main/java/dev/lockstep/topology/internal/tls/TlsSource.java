@@ -1,13 +1,13 @@
 package dev.lockstep.topology.internal.tls;
 
-import java.util.List;
-import javax.net.ssl.SSLParameters;
 import dev.lockstep.topology.Tls;
 import io.lettuce.core.SslVerifyMode;
 import io.netty.handler.ssl.SslContextBuilder;
+import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -16,7 +16,8 @@ import org.jspecify.annotations.Nullable;
  * @param parameters has the protocols and cipher suites to use with the context; null for the defaults
  * @param keyPassword decrypts the private key file
  */
-public record TlsSource(@Nullable SSLContext sslContext, @Nullable SSLParameters parameters, Supplier<@Nullable String> keyPassword) {
+public record TlsSource(
+        @Nullable SSLContext sslContext, @Nullable SSLParameters parameters, Supplier<@Nullable String> keyPassword) {
 
     /** @throws IllegalArgumentException if the files cannot be used, or are named beside a context */
     public Consumer<SslContextBuilder> sslCustomizer(Tls tls) {
@@ -28,11 +29,15 @@ public record TlsSource(@Nullable SSLContext sslContext, @Nullable SSLParameters
                     + " cannot be combined with caFile, certFile, keyFile or verifyPeer=none");
         }
         Consumer<SslContextBuilder> withContext = new FixedSslContextProvider(sslContext)::applyTo;
-return withContext.andThen(this::applyParameters);
-}
+        return withContext.andThen(this::applyParameters);
+    }
 
-private void applyParameters(SslContextBuilder ssl) {
-if (parameters != null && parameters.getProtocols() != null) { ssl.protocols(parameters.getProtocols()); }
-if (parameters != null && parameters.getCipherSuites() != null) { ssl.ciphers(List.of(parameters.getCipherSuites())); }
-}
+    private void applyParameters(SslContextBuilder ssl) {
+        if (parameters != null && parameters.getProtocols() != null) {
+            ssl.protocols(parameters.getProtocols());
+        }
+        if (parameters != null && parameters.getCipherSuites() != null) {
+            ssl.ciphers(List.of(parameters.getCipherSuites()));
+        }
+    }
 }

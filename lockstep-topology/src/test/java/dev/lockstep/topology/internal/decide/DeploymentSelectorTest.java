@@ -18,9 +18,13 @@ class DeploymentSelectorTest {
     private static final long SEED_TIMEOUT_NANOS = 1_000;
 
     private boolean admitted = true;
-private final List<String> warnings = new ArrayList<>();
+    private final List<String> warnings = new ArrayList<>();
     private final DeploymentSelector selector = new DeploymentSelector(
-            WatcherPurpose.CLIENT, List.of(at("a"), at("b"), at("c")), SEED_TIMEOUT_NANOS, (successor, ranBeside) -> this.admitted, warnings::add);
+            WatcherPurpose.CLIENT,
+            List.of(at("a"), at("b"), at("c")),
+            SEED_TIMEOUT_NANOS,
+            (successor, ranBeside) -> this.admitted,
+            warnings::add);
     private Set<String> runIds = Set.of();
     private boolean allAnswer;
     private boolean allAttempted = true;
@@ -44,7 +48,9 @@ private final List<String> warnings = new ArrayList<>();
                         Set.of(),
                         others,
                         0,
-                        null, runIds, SentinelContacts.NONE)
+                        null,
+                        runIds,
+                        SentinelContacts.NONE)
                 .members(at(host));
     }
 
@@ -196,18 +202,19 @@ private final List<String> warnings = new ArrayList<>();
     }
 
     @Test
-void a_deployment_that_is_not_admitted_stays_a_stray() {
-switchesAt(ours("a"));
-admitted = false;
+    void a_deployment_that_is_not_admitted_stays_a_stray() {
+        switchesAt(ours("a"));
+        admitted = false;
 
-assertThat(switchesAfterSilenceAt(theirs("a"), theirs("b"), theirs("c"))).isFalse();
-assertThat(selector.isForeign("their-run")).isTrue();
-assertThat(switchesAt(ours("a"), theirs("b"), theirs("c"))).isFalse();
-assertThat(selector.strays()).containsExactly(at("b"), at("c"));
-}
+        assertThat(switchesAfterSilenceAt(theirs("a"), theirs("b"), theirs("c")))
+                .isFalse();
+        assertThat(selector.isForeign("their-run")).isTrue();
+        assertThat(switchesAt(ours("a"), theirs("b"), theirs("c"))).isFalse();
+        assertThat(selector.strays()).containsExactly(at("b"), at("c"));
+    }
 
-@Test
-void a_known_data_node_that_answers_keeps_the_deployment() {
+    @Test
+    void a_known_data_node_that_answers_keeps_the_deployment() {
         switchesAt(ours("a"));
         runIds = Set.of("our-run");
 

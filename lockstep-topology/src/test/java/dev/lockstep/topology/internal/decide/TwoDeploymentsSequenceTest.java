@@ -140,7 +140,8 @@ class TwoDeploymentsSequenceTest {
 
     /** Chains the decisions as the topology's thread does. */
     private abstract static class Watcher {
-        final DeploymentSelector selector = new DeploymentSelector(WatcherPurpose.CLIENT, SEEDS, 0, (successor, ranBeside) -> true, warning -> {});
+        final DeploymentSelector selector =
+                new DeploymentSelector(WatcherPurpose.CLIENT, SEEDS, 0, (successor, ranBeside) -> true, warning -> {});
 
         boolean select(List<MemberList> lists, long nowNanos) {
             boolean switched =
@@ -200,7 +201,8 @@ class TwoDeploymentsSequenceTest {
                     peers,
                     0,
                     null,
-                    Set.copyOf(servers.ids), SentinelContacts.NONE);
+                    Set.copyOf(servers.ids),
+                    SentinelContacts.NONE);
         }
     }
 
