@@ -20,11 +20,11 @@ class PollersTest {
             """)
     void onlyARunIdProvesTheSameProcess(String before, String reported, boolean sameProcess, int count) {
         IdentityPoller poller = new IdentityPoller();
-        poller.onReply(new Identity(before, null, null));
+        poller.onReply(new Identity(before, null, null, -1));
         poller.onConnected();
         assertThat(poller.state()).isEqualTo(IdentityPoller.State.UNIDENTIFIED);
 
-        assertThat(poller.onReply(new Identity(reported, null, null))).isEqualTo(sameProcess);
+        assertThat(poller.onReply(new Identity(reported, null, null, -1))).isEqualTo(sameProcess);
         assertThat(poller.sameRunIdCount()).isEqualTo(count);
         assertThat(poller.state()).isEqualTo(IdentityPoller.State.IDENTIFIED);
     }
@@ -38,7 +38,7 @@ class PollersTest {
             '',                            ,
             """)
     void identity(String fields, String runId, String mode) {
-        assertThat(Identity.parse(fields.replace(" ", "\r\n"))).isEqualTo(new Identity(runId, null, mode));
+        assertThat(Identity.parse(fields.replace(" ", "\r\n"))).isEqualTo(new Identity(runId, null, mode, -1));
     }
 
     @ParameterizedTest
