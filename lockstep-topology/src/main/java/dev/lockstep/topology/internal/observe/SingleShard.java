@@ -297,9 +297,9 @@ final class SingleShard implements Shards {
         }
         // The probe's connection may be the last way to tell that the successor still answers.
         boolean staysWithSuccessor = addressMoved
-                && info != null
                 && address.equals(tracker.acceptedAddress())
-                && isReplacedPrimary(info)
+                && tracker.hasReachablePrimary()
+                && isReplaced(info)
                 && !ownAddressByRunId.containsKey(tracker.primaryRunId());
         if (staysWithSuccessor) {
             gate.refuse(
@@ -309,8 +309,9 @@ final class SingleShard implements Shards {
         nodes.onConnectionMismatch(address, isSuccessor || (addressMoved && !staysWithSuccessor), nowNanos);
     }
 
-    private boolean isReplacedPrimary(ReplicationInfo info) {
-        return tracker.hasReachablePrimary()
+    /** Whether this server is a primary that the accepted one has replaced. */
+    private boolean isReplaced(@Nullable ReplicationInfo info) {
+        return info != null
                 && info.role() == Role.PRIMARY
                 && context.histories()
                         .isDescendant(
@@ -387,7 +388,7 @@ final class SingleShard implements Shards {
         }
         // The seed may have led back to a replaced primary, whose successor still answers at its own address.
         NodeAddress ownAddress = ownAddressByRunId.get(tracker.primaryRunId());
-        if (ownAddress != null && !tracker.isVerified()) {
+        if (ownAddress != null && primary != null && isReplaced(primary.info())) {
             listed.add(ownAddress);
         }
         ReplicationInfo info = primary == null || isForeign(primary) ? null : primary.info();
