@@ -55,7 +55,7 @@ class ReplicaEndpointIT {
         try (Service service = new Service(1)) {
             Lockstep cache = service.connect(service.endpoint(EndpointKind.PLAIN, service.replicas.get(0)));
             var write = cache.primary().within(BOUND).async().incr("orders").toCompletableFuture();
-            await().atMost(BOUND).until(() -> cache.stats().callsRetried() > 0);
+            await().atMost(BOUND).until(() -> cache.stats().callsRetried() > 0 || write.isDone());
 
             service.promote();
 

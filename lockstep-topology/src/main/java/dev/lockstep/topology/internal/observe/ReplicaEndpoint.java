@@ -28,7 +28,8 @@ final class ReplicaEndpoint {
     /** Null unless the address is known to lead to replicas. */
     private @Nullable NodeProbe replica;
 
-    private boolean settled;
+    private long detectedAtNanos;
+private boolean settled;
 
     ReplicaEndpoint(long nowNanos) {
         startedAtNanos = nowNanos;
@@ -38,10 +39,11 @@ final class ReplicaEndpoint {
     void update(@Nullable NodeProbe seed, long nowNanos) {
         boolean isReplica = seed != null && seed.leadsOnlyToReplicas() && !mayBePromoted(seed.info(), nowNanos);
         if (seed == null || isReplica) {
-            replica = seed;
+            detectedAtNanos = replica == null ? nowNanos : detectedAtNanos;
+replica = seed;
         }
         // At a start during a failover, the address may still lead to the demoted primary.
-        settled = isReplica && nowNanos - startedAtNanos >= PrimaryDecision.GRACE_PERIOD_NANOS;
+        settled = isReplica && nowNanos - detectedAtNanos >= PrimaryDecision.GRACE_PERIOD_NANOS;
     }
 
     private boolean mayBePromoted(@Nullable ReplicationInfo info, long nowNanos) {
