@@ -100,9 +100,10 @@ public final class PeerRoster {
             return;
         }
         // A new sentinel takes the place of the one that fell silent last.
-        List<String> replaced = heardAtNanos.keySet().stream()
+        List<String> replaced = heardAtNanos.entrySet().stream()
+                .sorted(Map.Entry.comparingByValue(Comparator.reverseOrder()))
+                .map(Map.Entry::getKey)
                 .filter(id -> !inContact.contains(id) && (sawWholeGroup || isUnknownToAny(id, reports)))
-                .sorted(Comparator.comparing(heardAtNanos::get, Comparator.<Long>reverseOrder()))
                 .limit(Math.max(0, heardAtNanos.size() - groupSize))
                 .toList();
         replacedIds.addAll(replaced);

@@ -29,7 +29,7 @@ final class ReplicaEndpoint {
     private @Nullable NodeProbe replica;
 
     private long detectedAtNanos;
-private boolean settled;
+    private boolean settled;
 
     ReplicaEndpoint(long nowNanos) {
         startedAtNanos = nowNanos;
@@ -40,7 +40,7 @@ private boolean settled;
         boolean isReplica = seed != null && seed.leadsOnlyToReplicas() && !mayBePromoted(seed.info(), nowNanos);
         if (seed == null || isReplica) {
             detectedAtNanos = replica == null ? nowNanos : detectedAtNanos;
-replica = seed;
+            replica = seed;
         }
         // At a start during a failover, the address may still lead to the demoted primary.
         settled = isReplica && nowNanos - detectedAtNanos >= PrimaryDecision.GRACE_PERIOD_NANOS;
