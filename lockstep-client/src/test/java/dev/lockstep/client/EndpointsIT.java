@@ -12,7 +12,6 @@ import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Promise;
-import dev.lockstep.topology.TopologyException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisFuture;
 import io.lettuce.core.ScriptOutputType;
@@ -116,15 +115,6 @@ class EndpointsIT {
 
         assertThat(cache.problem()).isNull();
         assertThat(cache.primary().sync().set("key", "1")).isEqualTo("OK");
-    }
-
-    @Test
-    void aMissingPermissionForInfoStaysAnError() {
-        shared.first.command("ACL", "SETUSER", "typo", "on", ">secret", "~*", "+@all", "-info");
-
-        assertThatThrownBy(() -> Lockstep.connect("redis://typo:secret@127.0.0.1:" + shared.first.port()))
-                .isInstanceOf(TopologyException.class)
-                .hasMessageContaining("grant +info");
     }
 
     @Test

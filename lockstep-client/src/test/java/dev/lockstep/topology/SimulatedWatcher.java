@@ -140,6 +140,11 @@ public final class SimulatedWatcher implements TopologySource {
     }
 
     @Override
+    public boolean expectsNoPrimary() {
+        return observation.expectsNoPrimary();
+    }
+
+    @Override
     public long reconnectDelayNanos() {
         return context.schedule().dialDelayNanos(Integer.MAX_VALUE, true);
     }

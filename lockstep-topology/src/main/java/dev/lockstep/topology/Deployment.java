@@ -20,6 +20,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLParameters;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -243,7 +244,7 @@ public final class Deployment {
 
     /**
      * Whether a client makes its calls wait while its primary is {@linkplain TopologyWatcher#isolatedPrimary isolated}, that is, may have
-     * been replaced behind a network partition; default false.
+     * been replaced behind a network partition; default true.
      */
     public boolean holdWhenIsolated() {
         return settings.holdWhenIsolated;
@@ -325,14 +326,14 @@ public final class Deployment {
         private @Nullable Tls tls;
         private @Nullable Tls sentinelTls;
         private boolean sentinelTlsDiffers;
-        private TlsSource tlsSource = new TlsSource(null, () -> null);
+        private TlsSource tlsSource = new TlsSource(null, null, () -> null);
         /** Installs the certificates and key of {@code tls}; null until they are loaded. */
         private @Nullable Consumer<SslContextBuilder> sslCustomizer;
 
         private @Nullable Consumer<SslContextBuilder> sentinelSslCustomizer;
         private UnaryOperator<NodeAddress> addressTranslation = UnaryOperator.identity();
         private int minimumSentinels = 1;
-        private boolean holdWhenIsolated;
+        private boolean holdWhenIsolated = true;
 
         private Builder(Mode mode) {
             this.mode = mode;
@@ -487,7 +488,7 @@ public final class Deployment {
 
         /** A password that is read again whenever the key has changed. */
         Builder keyPassword(Supplier<@Nullable String> password) {
-            this.tlsSource = new TlsSource(tlsSource.sslContext(), password);
+            this.tlsSource = new TlsSource(tlsSource.sslContext(), tlsSource.parameters(), password);
             return resetSslCustomizers();
         }
 
@@ -497,7 +498,12 @@ public final class Deployment {
          * {@link Tls} the host name is checked.
          */
         public Builder sslContext(@Nullable SSLContext context) {
-            this.tlsSource = new TlsSource(context, tlsSource.keyPassword());
+            return sslContext(context, null);
+        }
+
+        /** As {@link #sslContext(SSLContext)}, with only the protocols and cipher suites that the parameters name. */
+        public Builder sslContext(@Nullable SSLContext context, @Nullable SSLParameters parameters) {
+            this.tlsSource = new TlsSource(context, parameters, tlsSource.keyPassword());
             if (context != null && tls == null) {
                 tls = Tls.verified();
             }
@@ -516,7 +522,7 @@ public final class Deployment {
             return this;
         }
 
-        /** Whether calls wait while sentinels that this process cannot reach may have replaced its primary. Default: false. */
+        /** Whether calls wait while sentinels that this process cannot reach may have replaced its primary. Default: true. */
         public Builder holdWhenIsolated(boolean hold) {
             this.holdWhenIsolated = hold;
             return this;

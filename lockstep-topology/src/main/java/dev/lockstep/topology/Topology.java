@@ -19,6 +19,8 @@ public final class Topology {
     /** Where a range of slots begins and ends, and the shard that owns it. */
     private record OwnedRange(int first, int last, Shard shard) {}
 
+    private static final Message REPLICA_ENDPOINT = Message.of("topology.guarantee.replica");
+
     private final long version;
     private final List<Shard> shards;
     private final Map<Promise, String> unkeptPromises;
@@ -88,6 +90,16 @@ public final class Topology {
     @SuppressWarnings("InvalidBlockTag")
     public Map<Promise, Message> unkeptPromiseMessages() {
         return unkeptPromiseMessages;
+    }
+
+    /**
+     * <b>Internal:</b> Whether a client's address leads only to replicas, and stands in for the primary.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public boolean isReplicaEndpoint() {
+        return REPLICA_ENDPOINT.equals(unkeptPromiseMessages.get(Promise.DURABLE_WRITES));
     }
 
     /** Those of the {@link #unkeptPromises()} whose reason is a missing ACL permission, rather than a limitation of the endpoint. */

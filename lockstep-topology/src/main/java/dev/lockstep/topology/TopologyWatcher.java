@@ -183,10 +183,29 @@ public final class TopologyWatcher implements AutoCloseable {
      */
     public static TopologyWatcher openForClient(
             Deployment deployment, ClientResources resources, BooleanSupplier hasWaitingCalls, BooleanSupplier inUse) {
+        return openForCalls(deployment, resources, hasWaitingCalls, inUse, WatcherPurpose.CLIENT);
+    }
+
+    /**
+     * <b>Internal:</b> As {@link #openForClient}, but it needs a primary, and the permission for {@code INFO}.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public static TopologyWatcher openForProxy(
+            Deployment deployment, ClientResources resources, BooleanSupplier hasClients) {
+        return openForCalls(deployment, resources, hasClients, () -> true, WatcherPurpose.PROXY);
+    }
+
+    private static TopologyWatcher openForCalls(
+            Deployment deployment,
+            ClientResources resources,
+            BooleanSupplier hasWaitingCalls,
+            BooleanSupplier inUse,
+            WatcherPurpose purpose) {
         PollSchedule schedule = new ClientPollSchedule(
                 deployment, deployment.hasHeartbeat(), hasWaitingCalls, inUse, System.nanoTime());
-        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, WatcherPurpose.CLIENT, null)
-                .start();
+        return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, purpose, null).start();
     }
 
     static TopologyWatcher onSharedLoop(
@@ -195,7 +214,7 @@ public final class TopologyWatcher implements AutoCloseable {
                 .start();
     }
 
-    /** A message that explains why no primary has been verified yet; empty after the first primary is verified. */
+    /** Why no primary has been verified yet, or why a client's watcher does not follow its address to another one; else empty. */
     public String problem() {
         return problem.toString();
     }
@@ -357,6 +376,16 @@ public final class TopologyWatcher implements AutoCloseable {
         return tracker.isolatedPrimary();
     }
 
+    /**
+     * <b>Internal:</b> Whether a client's address leads only to replicas, and no failover is about to change that.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public boolean expectsNoPrimary() {
+        return tracker.expectsNoPrimary();
+    }
+
     /** The canonical address that the topology uses for a node, given its IP address or a host name that it announces. */
     public NodeAddress known(NodeAddress address) {
         return aliases.canonical(address);
@@ -462,8 +491,9 @@ public final class TopologyWatcher implements AutoCloseable {
 
         @Override
         public void onVerified(Topology before, Topology after) {
-            problem = Message.EMPTY;
             problemCauses = Set.of();
+            String refusal = tracker.refusal();
+            problem = refusal.isEmpty() ? Message.EMPTY : Message.verbatim(refusal);
             if (after.version() != before.version()) {
                 LOG.debug("{}", after);
                 for (TopologyListener listener : listeners) {

@@ -3,6 +3,7 @@ package dev.lockstep.client.internal.link;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Standing;
+import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.internal.InfoText;
 import org.jspecify.annotations.Nullable;
 
@@ -21,6 +22,11 @@ public record ReachedServer(NodeAddress address, @Nullable String runId, Standin
         String runId = serverSection == null ? null : new InfoText(serverSection).field("run_id");
         return new ReachedServer(
                 address, runId == null || runId.isEmpty() ? null : runId, Standing.of(replicationSection));
+    }
+
+    /** Where replicas stand in for the primary, they count as one endpoint that reports nothing. */
+    public ReachedServer asSeenIn(Topology topology) {
+        return topology.isReplicaEndpoint() && !isPrimary() ? new ReachedServer(address, null, Standing.UNTOLD) : this;
     }
 
     /** A new ID for this server, for use after it was demoted and promoted again. Requires a run ID. */

@@ -59,7 +59,7 @@ public final class ShardContext {
         return history.name();
     }
 
-    /** A colon and the reason why no primary was ever found; empty once one was found. */
+    /** A sentence on why no primary was ever found, or one that answers is refused; usually empty. */
     public String discoveryErrorSuffix() {
         return environment.discoveryErrorSuffix();
     }
@@ -83,6 +83,18 @@ public final class ShardContext {
             topology.histories().learn(info);
             topology.reportInfo(node, info);
         }
+    }
+
+    /** Whether the error means that the call has not run, and should wait for a primary. At a replica's address, none may be to come. */
+    public boolean awaitsPrimaryAfter(@Nullable String error, NodeAddress node) {
+        if (!Redirect.isNotPrimaryError(error)) {
+            return false;
+        }
+        if (topology.expectsNoPrimary() && !String.valueOf(error).startsWith("LOADING")) {
+            requestProbe(node, "a replica has refused a call");
+            return false;
+        }
+        return true;
     }
 
     /** Makes the topology probe the node now. */

@@ -34,7 +34,7 @@ public interface TopologySource {
     /** The known replication IDs and their ancestry. */
     HistoryGraph histories();
 
-    /** Why no primary was ever found; empty once one was found. */
+    /** Why no primary was ever found, or one that answers is refused; usually empty. */
     String discoveryError();
 
     /** The categories of {@link #discoveryError}. */
@@ -71,6 +71,11 @@ public interface TopologySource {
     /** The sentinels and their last answers; empty without sentinels. */
     default List<SentinelView> sentinels() {
         return List.of();
+    }
+
+    /** Whether the address leads only to replicas, and no failover is about to change that. */
+    default boolean expectsNoPrimary() {
+        return false;
     }
 
     /** The delay between connection attempts that keeps this client within its share of a server's load. */
@@ -114,6 +119,11 @@ public interface TopologySource {
         @Override
         public List<SentinelView> sentinels() {
             return watcher.sentinels();
+        }
+
+        @Override
+        public boolean expectsNoPrimary() {
+            return watcher.expectsNoPrimary();
         }
 
         @Override

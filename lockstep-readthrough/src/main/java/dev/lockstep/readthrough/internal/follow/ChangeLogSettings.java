@@ -3,6 +3,7 @@ package dev.lockstep.readthrough.internal.follow;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.Dialect;
 import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
+import dev.lockstep.readthrough.internal.log.FollowerTls;
 import dev.lockstep.readthrough.internal.log.GateSql;
 import dev.lockstep.readthrough.internal.log.Login;
 import dev.lockstep.readthrough.internal.log.MysqlTlsSettings;
@@ -97,10 +98,10 @@ public final class ChangeLogSettings {
             Supplier<Login> logins = () ->
                     Login.of(dataSource, defaultLogin, loginOverride.url, loginOverride.user, loginOverride.password);
             Login ofPool = Login.of(dataSource, defaultLogin, null, null, null);
-            String weakening =
-                    dialect.isMysql() ? MysqlTlsSettings.describeWeakening(connection, ofPool, logins.get()) : null;
-            if (weakening != null) {
-                warnings.warnOnce("{}", weakening);
+            FollowerTls.requireAsStrictAsPool(connection, dialect.isMysql(), ofPool, logins.get());
+            String ignoredOption = dialect.isMysql() ? MysqlTlsSettings.describeIgnoredOption(logins.get()) : null;
+            if (ignoredOption != null) {
+                warnings.warnOnce("{}", ignoredOption);
             }
             return new ChangeLogFactory(
                     dialect.isMysql(),

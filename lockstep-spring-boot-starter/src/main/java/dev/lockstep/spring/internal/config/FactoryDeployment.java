@@ -11,6 +11,7 @@ import io.lettuce.core.RedisURI;
 import io.lettuce.core.SocketOptions;
 import io.lettuce.core.SslOptions;
 import io.lettuce.core.SslVerifyMode;
+import io.netty.buffer.ByteBufAllocator;
 import io.netty.handler.ssl.JdkSslContext;
 import io.netty.handler.ssl.SslContextBuilder;
 import io.netty.handler.ssl.SslProvider;
@@ -21,10 +22,9 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
-import javax.net.ssl.SSLContext;
+import javax.net.ssl.SSLEngine;
+import javax.net.ssl.SSLParameters;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.data.redis.connection.RedisClusterConfiguration;
 import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisNode;
@@ -34,7 +34,6 @@ import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
-import org.springframework.util.ObjectUtils;
 import org.springframework.util.StringUtils;
 
 /**
@@ -43,8 +42,6 @@ import org.springframework.util.StringUtils;
 public final class FactoryDeployment {
     /* The settings are read from the factory rather than from properties. The factory also reflects service connections and customizers,
      * has the same type in every Spring Boot release, and may have been built by the application itself. */
-
-    private static final Logger log = LoggerFactory.getLogger(FactoryDeployment.class);
 
     private static final int SENTINEL_PORT = 26379;
 
@@ -195,7 +192,15 @@ public final class FactoryDeployment {
         // The client takes its own certificate and the trusted ones from the SSLContext. With FULL, it also checks
         // the server's host name.
         builder.tls(new Tls(verify == SslVerifyMode.FULL ? SslVerifyMode.FULL : SslVerifyMode.CA, null, null, null));
-        builder.sslContext(sslContext(options, verify));
+        JdkSslContext context = sslContext(options, verify);
+        builder.sslContext(context.context(), effectiveParameters(context, options));
+    }
+
+    /** The protocols and cipher suites of a connection that Lettuce would open with these options. */
+    private static SSLParameters effectiveParameters(JdkSslContext context, SslOptions options) {
+        SSLEngine engine = context.newEngine(ByteBufAllocator.DEFAULT);
+        engine.setSSLParameters(options.createSSLParameters());
+        return new SSLParameters(engine.getEnabledCipherSuites(), engine.getEnabledProtocols());
     }
 
     @SuppressWarnings("deprecation") // Spring Data Redis 3.3 has only isVerifyPeer()
@@ -208,17 +213,14 @@ public final class FactoryDeployment {
     }
 
     /** The TLS context from the options that Spring made of an {@code SslBundle}. */
-    private static SSLContext sslContext(SslOptions options, SslVerifyMode verify) {
-        if (!ObjectUtils.isEmpty(options.getProtocols()) || !ObjectUtils.isEmpty(options.getCipherSuites())) {
-            log.warn("Lockstep ignores the ciphers and protocols of the SSL bundle, and uses the JVM's defaults");
-        }
+    private static JdkSslContext sslContext(SslOptions options, SslVerifyMode verify) {
         try {
             SslContextBuilder builder = options.createSslContextBuilder();
             if (verify == SslVerifyMode.NONE) {
                 builder.sslProvider(SslProvider.JDK).trustManager(InsecureTrustManagerFactory.INSTANCE);
             }
             if (builder.build() instanceof JdkSslContext jdk) {
-                return jdk.context();
+                return jdk;
             }
         } catch (IOException | GeneralSecurityException e) {
             throw new IllegalArgumentException("Invalid TLS settings: " + e.getMessage(), e);

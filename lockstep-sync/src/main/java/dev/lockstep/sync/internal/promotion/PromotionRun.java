@@ -24,6 +24,7 @@ import dev.lockstep.sync.internal.sink.DeploymentIdentity;
 import dev.lockstep.sync.internal.sink.LeaseKeeper;
 import dev.lockstep.sync.internal.sink.MetadataCleanup;
 import dev.lockstep.sync.internal.sink.ReplicaWait;
+import dev.lockstep.sync.internal.sink.ShardRecord;
 import dev.lockstep.sync.internal.sink.SlotAssignment;
 import dev.lockstep.sync.internal.sink.TargetKeyScan;
 import dev.lockstep.sync.internal.sink.TargetNodes;
@@ -140,7 +141,7 @@ public final class PromotionRun {
                     try (TargetNodes writer = context.connect()) { // fences all processes of the copy
                         state = inspect(writer);
                         if (refusals.isEmpty() && !isRefused(state)) {
-                            promotedAt = commit(writer.recordsConnection(), context, source, state);
+                            promotedAt = commit(writer, context, source, state);
                             finish(writer, context, lease, state);
                         }
                     }
@@ -273,8 +274,10 @@ public final class PromotionRun {
                 mark.source(), promotedAt, state.shards(), countSuspectKeys(node), 0, refusals, warnings);
     }
 
-    private Instant commit(ServerConnection node, CopyContext context, String source, StandbyState state)
+    private Instant commit(TargetNodes writer, CopyContext context, String source, StandbyState state)
             throws RetryLaterException, InterruptedException {
+        ServerConnection node = writer.recordsConnection();
+        List<ShardRecord> shards = new TargetStore(writer).readCopyRecord().shards();
         SlotAssignment assignment = SlotAssignment.read(node, keys);
         if (assignment != null) { // a killed run may have ended the assignment, and left these
             node.call(context.lease().membership().deleteLeasesCommand(assignment));
@@ -282,7 +285,7 @@ public final class PromotionRun {
         Instant now = Instant.ofEpochSecond(wallClockMillis.getAsLong() / 1_000);
         CutOverMark mark = new CutOverMark(context.selection(), now, keys.name(), source);
         node.callInTransaction(
-                mark.writeCommand(),
+                mark.writeCommand(shards),
                 state.writeCommand(keys, mark),
                 RespCommand.of("DEL", keys.recordsKey(), keys.slotAssignmentKey()));
         return now;

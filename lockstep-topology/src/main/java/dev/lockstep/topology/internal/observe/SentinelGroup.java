@@ -7,20 +7,24 @@ import dev.lockstep.topology.internal.decide.DeploymentSelector;
 import dev.lockstep.topology.internal.decide.FailoverEstimates;
 import dev.lockstep.topology.internal.decide.MemberList;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
+import dev.lockstep.topology.internal.decide.PeerRoster;
+import dev.lockstep.topology.internal.decide.SentinelContacts;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
 import dev.lockstep.topology.internal.probe.SentinelProbe;
 import dev.lockstep.topology.internal.probe.SentinelReport;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.BinaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -48,10 +52,18 @@ final class SentinelGroup {
     /** Where the last report came from another group. These sentinels are polled, but their reports do not count. */
     private final Set<NodeAddress> ignored = new HashSet<>();
 
-    SentinelGroup(ProbeContext context) {
+    SentinelGroup(ProbeContext context, SuccessorGate gate) {
         this.context = context;
         this.seeds = context.deployment().seeds();
-        this.selector = Shards.newSelector(context);
+        this.selector = Shards.newSelector(
+                context,
+                (successor, ranBeside) -> gate.admits(
+                        successor.stream()
+                                .map(MemberList::primary)
+                                .filter(Objects::nonNull)
+                                .distinct()
+                                .toList(),
+                        ranBeside));
         seeds.forEach(this::add);
     }
 
@@ -209,26 +221,28 @@ final class SentinelGroup {
                 });
     }
 
-    /**
-     * The time of the oldest current report that names this primary; null if fewer than half of the sentinels name it. Half is enough,
-     * because the others then lack the majority for a failover.
-     */
-    @Nullable
-    Long confirmedAtNanos(NodeAddress primary) {
-        Map<String, Long> polledAtNanosById = new LinkedHashMap<>();
+    /** The reports of the sentinels that answer, with canonical addresses. */
+    List<PeerRoster.Report> peerReports() {
+        List<PeerRoster.Report> reports = new ArrayList<>();
         for (SentinelProbe probe : reachableProbes()) {
             SentinelReport report = probe.lastReport();
-            if (report != null
-                    && probe.id() != null
-                    && context.aliases()
-                            .canonical(report.namedPrimary().primary())
-                            .equals(primary)) {
-                polledAtNanosById.put(probe.id(), probe.reportPolledAtNanos());
+            String id = probe.id();
+            if (report != null && id != null) {
+                Map<NodeAddress, Duration> downTimes = new HashMap<>();
+                report.contacts()
+                        .replicaDownTimes()
+                        .forEach((replica, downTime) -> downTimes.merge(
+                                context.aliases().canonical(replica),
+                                downTime,
+                                BinaryOperator.minBy(Comparator.<Duration>naturalOrder())));
+                reports.add(new PeerRoster.Report(
+                        id,
+                        context.aliases().canonical(report.namedPrimary().primary()),
+                        probe.reportPolledAtNanos(),
+                        new SentinelContacts(report.contacts().peers(), downTimes)));
             }
         }
-        return polledAtNanosById.isEmpty() || 2 * polledAtNanosById.size() < sentinelCount()
-                ? null
-                : Collections.min(polledAtNanosById.values());
+        return reports;
     }
 
     /** The nodes that are or may become the primary, by the last answer of each sentinel, reachable or not. */

@@ -25,9 +25,13 @@ sealed interface Shards permits SingleShard, ClusterShards {
         return context.isCluster() ? new ClusterShards(context) : new SingleShard(context);
     }
 
-    static DeploymentSelector newSelector(ProbeContext context) {
+    static DeploymentSelector newSelector(ProbeContext context, DeploymentSelector.Admission admission) {
         return new DeploymentSelector(
-                context.purpose(), context.deployment().seeds(), context.connectTimeoutNanos(), warnings(context));
+                context.purpose(),
+                context.deployment().seeds(),
+                context.connectTimeoutNanos(),
+                admission,
+                warnings(context));
     }
 
     /** Logs the warnings about addresses that lead to another deployment. */
@@ -62,6 +66,9 @@ sealed interface Shards permits SingleShard, ClusterShards {
     /** Why no primary is verified. */
     Diagnosis diagnosis();
 
+    /** Why a primary that answers is not followed; usually empty. */
+    String refusal();
+
     List<SentinelView> sentinels();
 
     /** The addresses at which sentinels or cluster nodes of another deployment answer. */
@@ -70,6 +77,11 @@ sealed interface Shards permits SingleShard, ClusterShards {
     /** How long a failover is expected to take; null if unknown. */
     @Nullable
     FailoverTiming failoverTiming();
+
+    /** Whether the address leads to replicas, and no failover is about to change that. */
+    default boolean expectsNoPrimary() {
+        return false;
+    }
 
     /** The primary, if sentinels behind a network partition may have replaced it; else null. */
     default @Nullable NodeAddress isolatedPrimary() {

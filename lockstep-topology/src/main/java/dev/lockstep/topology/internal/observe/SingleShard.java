@@ -14,10 +14,10 @@ import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.connect.Problem;
 import dev.lockstep.topology.internal.decide.AnnouncedAddress;
-import dev.lockstep.topology.internal.decide.IsolationDetector;
 import dev.lockstep.topology.internal.decide.NamedPrimary;
 import dev.lockstep.topology.internal.decide.PrimaryDecision;
 import dev.lockstep.topology.internal.decide.UnrelatedSeedDetector;
+import dev.lockstep.topology.internal.decide.WatcherPurpose;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
 import dev.lockstep.topology.internal.probe.UnkeptReason;
@@ -27,7 +27,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.OptionalLong;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -56,6 +56,8 @@ final class SingleShard implements Shards {
     private final @Nullable SentinelGroup sentinels;
 
     private final NodeProbes nodes;
+    private final SuccessorGate gate;
+    private final ReplicaEndpoint replicaEndpoint;
     private final ShardTracker tracker;
     /** Opens test connections to notice that the seed leads to a newer primary while the old primary still replies. */
     private final AddressMoveDetector moveDetector;
@@ -66,24 +68,29 @@ final class SingleShard implements Shards {
     /** The run id of the process that answered last at each address. */
     private final Map<NodeAddress, String> runIdByAddress = new HashMap<>();
 
+    /** The addresses other than seeds at which processes have answered, by run ID. The primary's outlasts its membership. */
+    private final Map<String, NodeAddress> ownAddressByRunId = new HashMap<>();
+
     /** The replication ID of the reachable standalone primary; empty while there is none. */
     private String primaryReplicationId = "";
 
     /** When the primary last listed each hidden replica. It stays a member for a while, or its failure would go unnoticed. */
     private final Map<NodeAddress, Long> hiddenReplicaListedAtNanos = new HashMap<>();
 
-    private @Nullable IsolationDetector isolation;
-    /** The primary, if neither sentinels nor replicas have confirmed it lately, so that it may have been replaced; else null. */
-    private @Nullable NodeAddress isolatedPrimary;
+    /** Null in standalone mode. */
+    private final @Nullable IsolationMonitor isolation;
 
     SingleShard(ProbeContext context) {
         this.context = context;
         this.nodes = new NodeProbes(context);
+        this.gate = new SuccessorGate(context);
+        this.replicaEndpoint = new ReplicaEndpoint(context.nanoClock().getAsLong());
         Deployment deployment = context.deployment();
-        this.sentinels = deployment.mode() == Deployment.Mode.SENTINEL ? new SentinelGroup(context) : null;
+        this.sentinels = deployment.mode() == Deployment.Mode.SENTINEL ? new SentinelGroup(context, gate) : null;
+        this.isolation = sentinels == null ? null : new IsolationMonitor(sentinels, context.aliases());
         String name = deployment.primaryName();
-        this.tracker =
-                new ShardTracker(name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis);
+        this.tracker = new ShardTracker(
+                name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis, this::admits);
         this.moveDetector = new AddressMoveDetector(context, this::onBetterPrimary);
         this.seedReconnector = new SeedReconnector(context, nodes);
         this.unrelatedSeeds = new UnrelatedSeedDetector(context.histories(), Shards.warnings(context));
@@ -104,6 +111,10 @@ final class SingleShard implements Shards {
                 .filter(probe ->
                         context.aliases().canonical(probe.address()).equals(probe.address()) && !isForeign(probe))
                 .toList());
+        replicaEndpoint.update(onlySeedWithoutPrimary(), nowNanos);
+        if (replicaEndpoint.isServing()) {
+            return pollReplicaEndpoint(nowNanos);
+        }
         dueNanos = Math.min(dueNanos, tracker.pollMembers(nowNanos));
         // An alias among the seeds and a foreign server are polled too, since their addresses may be repointed.
         for (NodeProbe probe : nodes.all()) {
@@ -115,13 +126,16 @@ final class SingleShard implements Shards {
         boolean primaryUnflagged = sentinels != null && sentinels.isPrimaryUnflagged();
         boolean primaryChanged = tracker.decidePrimary(
                 namedPrimaries(), reporterCount(), primaryUnflagged, isDiscoveryComplete(nowNanos), nowNanos);
+        replicaEndpoint.update(onlySeedWithoutPrimary(), nowNanos);
+        gate.remember(List.of(tracker), sentinels == null ? List.of() : sentinels.probes());
         if (sentinels != null && tracker.isVerified()) {
             sentinels.selector().commit();
         }
-        if (sentinels != null) {
-            detectIsolation(sentinels, nowNanos);
-        } else {
+        NodeProbe accepted = nodes.get(tracker.acceptedAddress());
+        if (isolation == null) {
             detectUnrelatedSeeds(nowNanos);
+        } else if (accepted != null) {
+            isolation.update(accepted, tracker, nowNanos);
         }
         dueNanos = Math.min(dueNanos, nodes.redial(this::shouldRedialSeed, nowNanos));
         NodeProbe primary = standaloneClientPrimary();
@@ -134,6 +148,33 @@ final class SingleShard implements Shards {
         return primaryChanged ? nowNanos : dueNanos;
     }
 
+    /** The address of a client that has just one, until a primary is accepted; else null. */
+    private @Nullable NodeProbe onlySeedWithoutPrimary() {
+        List<NodeAddress> seeds = context.deployment().seeds();
+        boolean applies = context.purpose() == WatcherPurpose.CLIENT && sentinels == null && seeds.size() == 1;
+        return applies && tracker.acceptedAddress() == null ? nodes.get(seeds.get(0)) : null;
+    }
+
+    /** That is no outage, so the polls are the usual ones. */
+    private long pollReplicaEndpoint(long nowNanos) {
+        NodeProbe seed = Objects.requireNonNull(onlySeedWithoutPrimary());
+        return Math.min(
+                seed.poll(nowNanos, context.healthyIntervalNanos(), /* failoverSuspected= */ false),
+                nodes.redial(probe -> !replicaEndpoint.isSettled(), nowNanos));
+    }
+
+    @Override
+    public boolean expectsNoPrimary() {
+        return replicaEndpoint.isSettled();
+    }
+
+    /** The group's own sentinels vouch for a server. */
+    private boolean admits(NodeProbe primary) {
+        String runId = primary.runId();
+        return (sentinels != null && runId != null && sentinels.selector().isKnown(runId))
+                || gate.admits(primary, tracker.members());
+    }
+
     private void detectUnrelatedSeeds(long nowNanos) {
         NodeProbe primary = nodes.get(tracker.acceptedAddress());
         for (NodeProbe probe : tracker.members()) {
@@ -143,58 +184,9 @@ final class SingleShard implements Shards {
         }
     }
 
-    /** Checks whether the primary may have been replaced behind a network partition. While it is unreachable, the last result stands. */
-    private void detectIsolation(SentinelGroup group, long nowNanos) {
-        NodeProbe primary = nodes.get(tracker.acceptedAddress());
-        if (primary == null) {
-            return;
-        }
-        if (isolation == null || !isolation.primary.equals(primary.address())) {
-            isolation = new IsolationDetector(primary.address(), nowNanos);
-            isolatedPrimary = null;
-        }
-        ReplicationInfo info = primary.info();
-        FailoverTiming timing = group.failoverTiming();
-        if (tracker.hasReachablePrimary() && info != null && timing != null) {
-            boolean isolated = isolation.update(
-                    group.confirmedAtNanos(primary.address()),
-                    replicaLag(group.candidates(), primary, info),
-                    timing.detectionTimeout(),
-                    nowNanos);
-            isolatedPrimary = isolated ? primary.address() : null;
-        }
-    }
-
-    /**
-     * How long ago all promotable replicas ({@code candidates}) were last known not to be promoted. That is zero for a node that replies as
-     * a replica, and otherwise the age of its last acknowledgement to the primary. Returns the maximum, or null if a candidate is a primary
-     * or its state is unknown.
-     */
-    private @Nullable Duration replicaLag(Set<NodeAddress> candidates, NodeProbe primary, ReplicationInfo info) {
-        long maxLagSeconds = 0;
-        for (NodeProbe probe : tracker.members()) {
-            if (probe != primary
-                    && candidates.contains(probe.address())
-                    && !probe.state().isReachableReplica()) {
-                OptionalLong lagSeconds = info.replicas().stream()
-                        .filter(replica -> replica.online()
-                                && context.aliases()
-                                        .canonical(replica.address())
-                                        .equals(probe.address()))
-                        .mapToLong(ReplicationInfo.AttachedReplica::lagSeconds)
-                        .min();
-                if (lagSeconds.isEmpty() || probe.state().isReachablePrimary()) {
-                    return null;
-                }
-                maxLagSeconds = Math.max(maxLagSeconds, lagSeconds.getAsLong());
-            }
-        }
-        return Duration.ofSeconds(maxLagSeconds);
-    }
-
     @Override
     public @Nullable NodeAddress isolatedPrimary() {
-        return isolatedPrimary;
+        return isolation == null ? null : isolation.isolatedPrimary();
     }
 
     /** The reachable primary, if this watcher serves a client of a standalone deployment; else null. */
@@ -303,13 +295,33 @@ final class SingleShard implements Shards {
                 && address.equals(tracker.acceptedAddress())) {
             moveDetector.checkOtherConnection(address, info);
         }
-        nodes.onConnectionMismatch(address, isSuccessor || addressMoved, nowNanos);
+        // The probe's connection may be the last way to tell that the successor still answers.
+        boolean staysWithSuccessor = addressMoved
+                && address.equals(tracker.acceptedAddress())
+                && tracker.hasReachablePrimary()
+                && isReplaced(info)
+                && !ownAddressByRunId.containsKey(tracker.primaryRunId());
+        if (staysWithSuccessor) {
+            gate.refuse(
+                    "New connections to " + address
+                            + " reach a former primary, although the one that replaced it still answers. Correct the DNS record or the load balancer. To use the former primary and lose the writes since the failover, stop its successor");
+        }
+        nodes.onConnectionMismatch(address, isSuccessor || (addressMoved && !staysWithSuccessor), nowNanos);
+    }
+
+    /** Whether this server is a primary that the accepted one has replaced. */
+    private boolean isReplaced(@Nullable ReplicationInfo info) {
+        return info != null
+                && info.role() == Role.PRIMARY
+                && context.histories()
+                        .isDescendant(
+                                tracker.acceptedReplicationId(), info.position().replicationId());
     }
 
     /** The client guarantees that this shard cannot support, each with its reason. */
     @Override
     public Map<Promise, UnkeptReason> unkeptPromises() {
-        return tracker.unkeptPromises();
+        return replicaEndpoint.isDetected() ? ReplicaEndpoint.unkeptPromises() : tracker.unkeptPromises();
     }
 
     /** Treats addresses that answer with one run id, such as a host name and an IP address, as one node. */
@@ -322,11 +334,17 @@ final class SingleShard implements Shards {
                 runIdByAddress.remove(probe.address());
             } else {
                 runIdByAddress.put(probe.address(), runId);
+                if (sentinels == null && !isSeed(probe)) {
+                    ownAddressByRunId.put(runId, probe.address());
+                }
                 canonicalByRunId.merge(
                         runId, probe.address(), (one, other) -> chooseCanonical(one, other, listedBySentinels));
             }
         }
         runIdByAddress.values().retainAll(canonicalByRunId.keySet());
+        ownAddressByRunId
+                .keySet()
+                .removeIf(runId -> !canonicalByRunId.containsKey(runId) && !runId.equals(tracker.primaryRunId()));
         Map<NodeAddress, NodeAddress> aliases = new HashMap<>();
         runIdByAddress.forEach((address, runId) -> {
             NodeAddress canonical = canonicalByRunId.get(runId);
@@ -367,6 +385,11 @@ final class SingleShard implements Shards {
         }
         if (tracker.acceptedAddress() != null) {
             listed.add(tracker.acceptedAddress());
+        }
+        // The seed may have led back to a replaced primary, whose successor still answers at its own address.
+        NodeAddress ownAddress = ownAddressByRunId.get(tracker.primaryRunId());
+        if (ownAddress != null && primary != null && isReplaced(primary.info())) {
+            listed.add(ownAddress);
         }
         ReplicationInfo info = primary == null || isForeign(primary) ? null : primary.info();
         String currentReplicationId = sentinels == null && authoritative && info != null
@@ -506,6 +529,9 @@ final class SingleShard implements Shards {
     @Override
     public void suspect(NodeAddress address, String reason, long nowNanos) {
         tracker.suspect(address, reason, nowNanos);
+        if (replicaEndpoint.isServing()) {
+            nodes.onAddressMoved(address, nowNanos); // it may lead to a primary by now
+        }
         if (sentinels != null && address.equals(tracker.acceptedAddress())) {
             sentinels.pollNow();
         }
@@ -513,7 +539,7 @@ final class SingleShard implements Shards {
 
     @Override
     public List<Shard> shards() {
-        Shard shard = tracker.toShard(List.of(SlotRange.ALL));
+        Shard shard = replicaEndpoint.standIn(tracker.toShard(List.of(SlotRange.ALL)));
         if (hiddenReplicaListedAtNanos.isEmpty() || !tracker.hasReachablePrimary()) {
             return List.of(shard);
         }
@@ -534,7 +560,7 @@ final class SingleShard implements Shards {
 
     @Override
     public boolean isVerified(long nowNanos) {
-        return tracker.isVerified();
+        return tracker.isVerified() || replicaEndpoint.isDetected();
     }
 
     @Override
@@ -544,6 +570,11 @@ final class SingleShard implements Shards {
                 sentinels == null ? List.of() : sentinels.probes(),
                 List.copyOf(nodes.all()),
                 sentinels == null ? List.of() : sentinels.selector().rivals());
+    }
+
+    @Override
+    public String refusal() {
+        return gate.refusal();
     }
 
     @Override

@@ -81,6 +81,8 @@ public final class TopologyTracker {
     /** A primary that the sentinels may have replaced behind a network partition; normally null. */
     private volatile @Nullable NodeAddress isolatedPrimary;
 
+    private volatile boolean expectsNoPrimary;
+
     public TopologyTracker(ProbeContext context, Listener listener) {
         this.context = context;
         this.listener = listener;
@@ -112,6 +114,15 @@ public final class TopologyTracker {
 
     public @Nullable NodeAddress isolatedPrimary() {
         return isolatedPrimary;
+    }
+
+    /** Why a primary that answers is not followed; usually empty. Only for the watcher's thread. */
+    public String refusal() {
+        return shards.refusal();
+    }
+
+    public boolean expectsNoPrimary() {
+        return expectsNoPrimary;
     }
 
     public Diagnosis diagnosis() {
@@ -256,6 +267,7 @@ public final class TopologyTracker {
         sentinels = shards.sentinels();
         strayAddresses = shards.strayAddresses();
         failoverTiming = shards.failoverTiming();
+        expectsNoPrimary = shards.expectsNoPrimary();
         Topology before = current;
         List<Shard> latestShards = shards.shards();
         TopologyStructure newStructure = TopologyStructure.of(latestShards);

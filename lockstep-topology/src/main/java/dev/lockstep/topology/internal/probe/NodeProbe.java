@@ -13,7 +13,6 @@ import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Standing;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.internal.AdminConnection;
-import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.PollBudget;
 import dev.lockstep.topology.internal.connect.ConnectionStyle;
@@ -99,11 +98,16 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
 
     private long statusPolledAtNanos;
     private long primarySinceNanos;
+    private @Nullable Long startedAtNanos;
     /** Null until the process has replied as a primary, and in strict mode. */
     private @Nullable PrimaryCapabilities capabilities;
     /** Null while the node is not suspected. */
     private @Nullable Long suspectedAtNanos;
 
+    /** Replaced with the connection, so that a new permission is noticed. */
+    private InfoSections infoSections;
+
+    private int replicaConnectionCount;
     private boolean promotable = true;
     private volatile @Nullable Duration nodeTimeout;
 
@@ -119,6 +123,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                 context.isStrict(),
                 schedule.readsNodeTimeout(),
                 schedule.reportListener() != null);
+        this.infoSections = new InfoSections(context.purpose());
         this.slotMapPoller = new SlotMapPoller(address, context);
         DataListener listener = schedule.dataListener();
         this.keyspacePoller = listener == null ? null : new KeyspacePoller(address, listener);
@@ -127,6 +132,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     @Override
     public void onConnected(StatefulRedisConnection<String, String> connection) {
         super.onConnected(connection);
+        infoSections = new InfoSections(context.purpose());
         identityPoller.onConnected();
         slotMapPoller.onConnected();
     }
@@ -179,11 +185,11 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
             switch (query) {
                 case NODE_TIMEOUT -> readNodeTimeout(commands);
                 case PING -> texts.put(query, ping(commands));
-                case REPLICATION -> texts.put(query, fetchInfoSection(commands, "replication"));
-                case SERVER -> texts.put(query, fetchInfoSection(commands, "server"));
+                case REPLICATION -> texts.put(query, infoSections.fetch(commands, "replication"));
+                case SERVER -> texts.put(query, infoSections.fetch(commands, "server"));
                 case CLIENTS -> {
                     clientCountPoller.onSent(nowNanos, isPrimary());
-                    texts.put(query, fetchInfoSection(commands, "clients"));
+                    texts.put(query, infoSections.fetch(commands, "clients"));
                 }
                 case PERSISTENCE -> texts.put(query, AdminConnection.dispatchForText(commands, "INFO", "persistence"));
                 case KEYSPACE -> {
@@ -212,13 +218,6 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                         nodeTimeout = FailoverEstimates.parseMillis(settings.get(FailoverEstimates.NODE_TIMEOUT)));
     }
 
-    /** Fetches a section of INFO. Yields null if the endpoint does not support it, except in strict mode, where that fails. */
-    private CompletableFuture<@Nullable String> fetchInfoSection(
-            RedisAsyncCommands<String, String> commands, String section) {
-        CompletableFuture<String> reply = AdminConnection.dispatchForText(commands, "INFO", section);
-        return context.isStrict() ? reply.thenApply(text -> text) : ErrorReplies.nullIfUnsupported(reply);
-    }
-
     @Override
     void onReply(PollResult result) {
         if (result.texts().containsKey(Query.SERVER)) {
@@ -240,6 +239,9 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
                 slotMapPoller.onReply(slotMap, polledAtNanos());
             }
             updateStatus(parseStatus(result.text(Query.REPLICATION)));
+            if (result.texts().containsKey(Query.SERVER)) {
+                replicaConnectionCount = isReplica() ? replicaConnectionCount + 1 : 0;
+            }
             updateConnectionCount(result.text(Query.CLIENTS));
             publishKeyspace(result.text(Query.KEYSPACE));
             publishReport(Objects.toString(result.text(Query.PERSISTENCE), ""));
@@ -250,6 +252,10 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
 
     private void identify(Identity identity) {
         boolean sameProcess = identityPoller.onReply(identity);
+        startedAtNanos = identity.uptimeSeconds() < 0
+                ? null
+                : context.nanoClock().getAsLong()
+                        - Duration.ofSeconds(identity.uptimeSeconds()).toNanos();
         if (!sameProcess) {
             status = null;
         }
@@ -410,6 +416,11 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         return identityPoller.identity().runId();
     }
 
+    /** When the process has started; null if it does not tell. */
+    public @Nullable Long startedAtNanos() {
+        return startedAtNanos;
+    }
+
     public boolean isSuspected() {
         return suspectedAtNanos != null;
     }
@@ -420,7 +431,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
 
     /** The client guarantees that do not hold with this node as the primary; null until its capabilities are known. */
     public @Nullable Map<Promise, UnkeptReason> unkeptPromises() {
-        return capabilities == null ? null : capabilities.unkeptPromises(info() != null);
+        return capabilities == null ? null : capabilities.unkeptPromises(info() != null, infoSections.isForbidden());
     }
 
     /** The node's {@code connected_clients} when its shard was last healthy. */
@@ -435,6 +446,11 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
     /** Whether so many consecutive connections have reached one process that the address is unlikely to be load-balanced. */
     public boolean isSingleServerAddress() {
         return hasReachedSameProcess(CONNECTIONS_TO_CONFIRM_SINGLE_SERVER);
+    }
+
+    /** Whether so many consecutive connections have reached a replica that the address is unlikely to lead to a primary too. */
+    public boolean leadsOnlyToReplicas() {
+        return isReplica() && replicaConnectionCount >= CONNECTIONS_TO_CONFIRM_SINGLE_SERVER;
     }
 
     public void resetSameProcessCount() {

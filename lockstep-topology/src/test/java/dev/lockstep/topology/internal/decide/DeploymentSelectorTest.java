@@ -17,9 +17,14 @@ class DeploymentSelectorTest {
     private static final long SILENCE_NANOS = DeploymentSelector.SILENCE.toNanos();
     private static final long SEED_TIMEOUT_NANOS = 1_000;
 
+    private boolean admitted = true;
     private final List<String> warnings = new ArrayList<>();
     private final DeploymentSelector selector = new DeploymentSelector(
-            WatcherPurpose.CLIENT, List.of(at("a"), at("b"), at("c")), SEED_TIMEOUT_NANOS, warnings::add);
+            WatcherPurpose.CLIENT,
+            List.of(at("a"), at("b"), at("c")),
+            SEED_TIMEOUT_NANOS,
+            (successor, ranBeside) -> this.admitted,
+            warnings::add);
     private Set<String> runIds = Set.of();
     private boolean allAnswer;
     private boolean allAttempted = true;
@@ -44,7 +49,8 @@ class DeploymentSelectorTest {
                         others,
                         0,
                         null,
-                        runIds)
+                        runIds,
+                        SentinelContacts.NONE)
                 .members(at(host));
     }
 
@@ -193,6 +199,18 @@ class DeploymentSelectorTest {
 
         assertThat(switchesAt(theirs("a"), theirs("b"), theirs("c"))).isTrue();
         assertThat(warnings).singleElement().asString().contains("switching to a different deployment");
+    }
+
+    @Test
+    void a_deployment_that_is_not_admitted_stays_a_stray() {
+        switchesAt(ours("a"));
+        admitted = false;
+
+        assertThat(switchesAfterSilenceAt(theirs("a"), theirs("b"), theirs("c")))
+                .isFalse();
+        assertThat(selector.isForeign("their-run")).isTrue();
+        assertThat(switchesAt(ours("a"), theirs("b"), theirs("c"))).isFalse();
+        assertThat(selector.strays()).containsExactly(at("b"), at("c"));
     }
 
     @Test
