@@ -94,7 +94,9 @@ final class CacheFeatures implements AutoCloseable {
                 factory,
                 any -> new FactoryState(
                         new OutageTracker(
-                                factory, readTimeout(factory), properties.caching().deferEvictions()),
+                                factory,
+                                readTimeout(factory),
+                                properties.caching().deferEvictions()),
                         new SharedLoads(new LoadClaims(
                                 factory.lockstep(),
                                 withReadTimeout(factory.lockstep().primary(), factory),

@@ -178,6 +178,11 @@ public final class Call {
         return policy.durability().replicas() > 0 && !traits.isRead() && !traits.isStreamDelivery();
     }
 
+    public boolean isPublish() {
+        String name = CommandNames.of(command.getType());
+        return name.equals("PUBLISH") || name.equals("SPUBLISH");
+    }
+
     boolean isScript() {
         String name = CommandNames.of(command.getType());
         return name.startsWith("EVAL") || name.startsWith("FCALL");

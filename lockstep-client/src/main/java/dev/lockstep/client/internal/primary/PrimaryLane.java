@@ -4,7 +4,6 @@ import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.HeldCallLimits;
 import dev.lockstep.client.internal.call.HeldCallQueue;
-import dev.lockstep.client.internal.command.CommandNames;
 import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.link.ConnectionFence;
 import dev.lockstep.client.internal.link.LinkIdentity;
@@ -299,17 +298,15 @@ public final class PrimaryLane {
             opener.announce(primary, change, outage, owner);
             // Held messages would reach no subscriber if they went first.
             CompletableFuture<?> ready =
-                    hasHeldPublish() ? owner.whenResubscribed() : CompletableFuture.completedFuture(null);
+                    holdsAny(Call::isPublish) ? owner.whenResubscribed() : CompletableFuture.completedFuture(null);
             ready.thenRun(() -> onPrepared(primary)).exceptionally(e -> onPrepareFailed(primary, e));
         } catch (Throwable e) {
             onPrepareFailed(primary, e);
         }
     }
 
-    private synchronized boolean hasHeldPublish() {
-        return heldCalls.stream()
-                .map(call -> CommandNames.of(call.command.getType()))
-                .anyMatch(name -> name.equals("PUBLISH") || name.equals("SPUBLISH"));
+    private synchronized boolean holdsAny(Predicate<Call> filter) {
+        return heldCalls.stream().anyMatch(filter);
     }
 
     private synchronized void onPrepared(PrimaryLink primary) {
@@ -456,7 +453,7 @@ public final class PrimaryLane {
         if (mark != null && primary == current) {
             return mark;
         }
-        PositionMark deferred = new PositionMark(lostLinkNumber, Long.MAX_VALUE);
+        PositionMark deferred = markBetweenLinks();
         shard.scheduler.schedule(0, () -> {
             PositionMark actual = currentMark();
             actual.whenResolved(() -> deferred.resolveFrom(actual));
@@ -473,9 +470,8 @@ public final class PrimaryLane {
     }
 
     /** A mark after every mark of the last link, and before every mark of the next. */
-    @GuardedBy("this")
     private PositionMark markBetweenLinks() {
-        return new PositionMark(state == State.CONNECTING ? connectCount - 1 : connectCount, Long.MAX_VALUE);
+        return new PositionMark(lostLinkNumber, Long.MAX_VALUE);
     }
 
     /** Appends an INFO to every batch for a while, so that marks resolve without delay. */
