@@ -6,6 +6,7 @@ import dev.lockstep.client.Session;
 import dev.lockstep.client.View;
 import dev.lockstep.spring.internal.KeyCommandListener;
 import dev.lockstep.spring.internal.WriterProbe;
+import dev.lockstep.spring.internal.connection.CacheWrite;
 import dev.lockstep.spring.internal.connection.CallbackThreads;
 import dev.lockstep.spring.internal.connection.ConnectionSelector;
 import dev.lockstep.spring.internal.connection.ExceptionTranslation;
@@ -15,6 +16,7 @@ import dev.lockstep.spring.internal.connection.LazyClusterFactory;
 import dev.lockstep.spring.internal.connection.LockstepConnection;
 import dev.lockstep.spring.internal.connection.PrimaryAwaiter;
 import dev.lockstep.spring.internal.connection.ReactiveCrossSlotFallback;
+import dev.lockstep.spring.internal.connection.StreamCallbacks;
 import dev.lockstep.spring.internal.connection.TransactionLimit;
 import dev.lockstep.spring.internal.connection.ViewConnections;
 import dev.lockstep.spring.internal.session.FactoryInternals;
@@ -31,6 +33,7 @@ import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
@@ -58,8 +61,10 @@ import reactor.core.scheduler.Schedulers;
  */
 public class LockstepConnectionFactory extends FactorySettings {
 
-    /** Added to Spring Data's timeout, so that Lockstep's more informative timeout fires first. */
-    private static final Duration TIMEOUT_MARGIN = Duration.ofSeconds(2);
+    /** Half of the time that Kubernetes gives a pod to stop. */
+    private static final Duration MAX_STOP_WAIT = Duration.ofSeconds(15);
+
+    private static final Duration NO_TIMEOUT = Duration.ofDays(3650);
 
     private static final ThreadLocal<@Nullable Duration> TIMEOUT_OVERRIDE = new ThreadLocal<>();
 
@@ -69,7 +74,6 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** Creates views: client handles with the read routing and write durability that the properties configure. */
     private final ViewFactory views;
 
-    private final Duration blockingTimeout;
     /** The connections for calls that belong to no HTTP request's read-your-writes session. */
     private final ViewConnections sharedConnections;
 
@@ -86,11 +90,13 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** Recognizes this deployment's replication positions in a request's read-your-writes token. */
     private final TokenPartMatcher tokenMatcher;
 
+    private final StreamCallbacks streamCallbacks = new StreamCallbacks();
     private final FactoryInternals internals = new Internals();
     private final AtomicReference<CompletableFuture<?>> backgroundWork =
             new AtomicReference<>(CompletableFuture.completedFuture(null));
 
     private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> sharedReactiveConnection;
+    private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> invalidatingReactiveConnection;
     private volatile @Nullable KeyCommandListener keyCommandListener;
 
     /**
@@ -114,9 +120,8 @@ public class LockstepConnectionFactory extends FactorySettings {
         this.original = original;
         this.views = views;
         this.transactionLimit = TransactionLimit.of(original.getClientConfiguration());
-        this.blockingTimeout = blockingTimeout(deployment, original);
-        this.sharedConnections = new ViewConnections(views.shared(lockstep), blockingTimeout);
-        this.primaryAwaiter = new PrimaryAwaiter(lockstep.primary());
+        this.sharedConnections = new ViewConnections(views.shared(lockstep));
+        this.primaryAwaiter = new PrimaryAwaiter(lockstep);
         this.keyEventSetting = keyEventSetting;
         keyEventSetting.setClient(lockstep);
         this.initialConnection = new InitialConnection(lockstep);
@@ -125,10 +130,10 @@ public class LockstepConnectionFactory extends FactorySettings {
         this.tokenMatcher = new TokenPartMatcher(this);
     }
 
-    /** Blocking commands may take as long as with Lettuce. */
-    private static Duration blockingTimeout(Deployment deployment, LettuceConnectionFactory original) {
-        Duration commandTimeout = original.getClientConfiguration().getCommandTimeout();
-        return commandTimeout.compareTo(deployment.timeout()) > 0 ? commandTimeout : deployment.timeout();
+    /** Spring's timeout, for which zero means no limit. */
+    static Duration commandTimeout(LettuceConnectionFactory original) {
+        Duration timeout = original.getClientConfiguration().getCommandTimeout();
+        return timeout.isZero() || timeout.isNegative() || timeout.compareTo(NO_TIMEOUT) > 0 ? NO_TIMEOUT : timeout;
     }
 
     /** The client behind all connections of this factory. Use it directly to choose another read routing, session or write durability. */
@@ -228,13 +233,21 @@ public class LockstepConnectionFactory extends FactorySettings {
         if (!isRunning()) {
             super.getConnection(); // throws, and names the state
         }
-        LettuceConnection connection = doCreateLettuceConnection(
-                null,
-                byteArrayProvider,
-                sharedConnections.maxTimeout().plus(TIMEOUT_MARGIN).toMillis(),
-                getDatabase());
+        awaitInitialConnection();
+        LettuceConnection connection = doCreateLettuceConnection(null, byteArrayProvider, getTimeout(), getDatabase());
         connection.setConvertPipelineAndTxResults(getConvertPipelineAndTxResults());
         return connection;
+    }
+
+    /** As with Lettuce, connecting does not use up the timeout of the first call, which may be short. */
+    private void awaitInitialConnection() {
+        if (TIMEOUT_OVERRIDE.get() == null && !isEventLoop()) {
+            initialConnection.await();
+        }
+    }
+
+    private static boolean isEventLoop() {
+        return Thread.currentThread() instanceof FastThreadLocalThread || Schedulers.isInNonBlockingThread();
     }
 
     @Override
@@ -252,7 +265,6 @@ public class LockstepConnectionFactory extends FactorySettings {
                         // A caller with its own timeout, such as a cache fill, prefers a quick failure.
                         TIMEOUT_OVERRIDE.get() == null ? noReplicasWait : Duration.ZERO),
                 provider,
-                timeoutMillis,
                 database,
                 primaryAwaiter,
                 keyEventSetting,
@@ -268,11 +280,12 @@ public class LockstepConnectionFactory extends FactorySettings {
 
     @Override
     protected StatefulConnection<ByteBuffer, ByteBuffer> getSharedReactiveConnection() {
+        awaitInitialConnection();
         StatefulRedisConnection<ByteBuffer, ByteBuffer> connection = sharedReactiveConnection;
         if (connection == null) {
             throw new IllegalStateException("LockstepConnectionFactory has not been started; call start() first");
         }
-        return connection;
+        return CacheWrite.route(connection, Objects.requireNonNull(invalidatingReactiveConnection));
     }
 
     /**
@@ -284,7 +297,13 @@ public class LockstepConnectionFactory extends FactorySettings {
             boolean blocking) {
         ReactiveCrossSlotFallback crossSlotFallback =
                 new ReactiveCrossSlotFallback(() -> clusterFactory().getReactiveClusterConnection());
-        return new ReactiveCalls(connections, crossSlotFallback, new CallbackThreads(), lockstep::topology, blocking)
+        return new ReactiveCalls(
+                        connections,
+                        crossSlotFallback,
+                        new CallbackThreads(),
+                        streamCallbacks,
+                        lockstep::topology,
+                        blocking)
                 .connection();
     }
 
@@ -328,7 +347,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     @Override
     public void stop() {
         CompletableFuture.allOf(backgroundWork.get())
-                .orTimeout(deployment.timeout().toNanos(), TimeUnit.NANOSECONDS)
+                .orTimeout(Math.min(deployment.timeout().toNanos(), MAX_STOP_WAIT.toNanos()), TimeUnit.NANOSECONDS)
                 .exceptionally(failure -> null) // the work reports its own failure
                 .join();
         super.stop();
@@ -347,6 +366,11 @@ public class LockstepConnectionFactory extends FactorySettings {
         @Override
         public Deployment deployment() {
             return deployment;
+        }
+
+        @Override
+        public Duration configuredTimeout() {
+            return deployment.isTimeoutSet() ? deployment.timeout() : commandTimeout(original);
         }
 
         @Override
@@ -374,8 +398,7 @@ public class LockstepConnectionFactory extends FactorySettings {
 
         @Override
         public ViewConnections connections(Session session, boolean replicasAllowed) {
-            return new ViewConnections(
-                    replicasAllowed ? views.forSession(session) : views.onPrimary(session), blockingTimeout);
+            return new ViewConnections(replicasAllowed ? views.forSession(session) : views.onPrimary(session));
         }
 
         @Override
@@ -396,11 +419,13 @@ public class LockstepConnectionFactory extends FactorySettings {
             // The superclass creates one provider for byte arrays and one for ByteBuffers, which the reactive API
             // uses.
             if (codec == ByteArrayCodec.INSTANCE) {
-                blockingConnection = sharedConnections.blocking(codec);
+                blockingConnection = sharedConnections.shared(codec);
             } else {
                 RedisCodec<ByteBuffer, ByteBuffer> buffers = (RedisCodec<ByteBuffer, ByteBuffer>) codec;
                 blockingConnection =
-                        newReactiveConnection(request -> connections(request).blocking(buffers), true);
+                        newReactiveConnection(request -> connections(request).shared(buffers), true);
+                invalidatingReactiveConnection = newReactiveConnection(
+                        request -> connections(request).invalidating().shared(buffers), false);
                 sharedReactiveConnection =
                         newReactiveConnection(request -> connections(request).shared(buffers), false);
             }
@@ -416,13 +441,13 @@ public class LockstepConnectionFactory extends FactorySettings {
             if (!type.equals(StatefulRedisPubSubConnection.class)) {
                 return openOrWait(type);
             }
-            if (Thread.currentThread() instanceof FastThreadLocalThread || Schedulers.isInNonBlockingThread()) {
+            if (isEventLoop()) {
                 // Connecting blocks, and may need this very thread.
                 return CompletableFuture.completedFuture(type)
                         .thenComposeAsync(this::openOrWait, Schedulers.boundedElastic()::schedule);
             }
-            // If Redis is up, subscribe before startup continues.
-            return primaryAwaiter.awaitBriefly()
+            // Unless Redis is down, subscribe before startup continues.
+            return primaryAwaiter.awaitUnlessDown()
                     ? openOrWait(type)
                     : primaryAwaiter.whenAvailable().thenCompose(ignored -> openOrWait(type));
         }

@@ -53,23 +53,19 @@ final class CacheFeatures implements AutoCloseable {
 
     private final @Nullable DatabaseCacheFactory databaseCaches;
 
-    /** How long a read waits for Redis before it counts as a miss; null if calls fail in an outage instead. */
-    private final @Nullable Duration readTimeout;
-
     private final Map<LockstepConnectionFactory, FactoryState> stateByFactory = new ConcurrentHashMap<>();
     private final Map<NearKey, NearValues> nearCaches = new ConcurrentHashMap<>();
     private final Map<String, String> limitations = new ConcurrentSkipListMap<>();
+    /** For each reason why caches that no property names were not extended, the first such cache. */
+    private final Map<String, String> unextendedByReason = new ConcurrentSkipListMap<>();
+
     private final Map<String, String> caveats = new ConcurrentHashMap<>();
 
-    CacheFeatures(
-            LockstepCacheProperties properties, Duration callTimeout, @Nullable DatabaseCacheFactory databaseCaches) {
+    CacheFeatures(LockstepCacheProperties properties, @Nullable DatabaseCacheFactory databaseCaches) {
         this.properties = properties;
         this.databaseCaches = databaseCaches;
         nearNames = new CacheNames(properties.nearCache().keySet());
         databaseNames = databaseCaches == null ? new CacheNames(List.of()) : databaseCaches.names();
-        readTimeout = properties.caching().onFailure() == LockstepCacheProperties.OnFailure.FAIL
-                ? null
-                : Collections.min(List.of(properties.caching().timeout(), callTimeout));
     }
 
     /** Whether any property applies to the managers that the application creates. */
@@ -98,18 +94,34 @@ final class CacheFeatures implements AutoCloseable {
                 factory,
                 any -> new FactoryState(
                         new OutageTracker(
-                                factory, readTimeout, properties.caching().deferEvictions()),
+                                factory, readTimeout(factory), properties.caching().deferEvictions()),
                         new SharedLoads(new LoadClaims(
                                 factory.lockstep(),
-                                withReadTimeout(factory.lockstep().primary()),
+                                withReadTimeout(factory.lockstep().primary(), factory),
                                 UUID.randomUUID(),
                                 System::nanoTime))));
         return new LockstepCache.Context(
-                factory, parts.writer(), parts.statistics(), parts.clearStrategy(), state.outages(), state.loads());
+                factory,
+                parts.writer(),
+                parts.statistics(),
+                parts.clearStrategy(),
+                state.outages(),
+                state.loads(),
+                new EntryWrites(factory),
+                new CacheNames(properties.caching().clearWholeDatabase()));
     }
 
-    private View<?, ?> withReadTimeout(View<?, ?> view) {
-        return readTimeout == null ? view : view.within(readTimeout);
+    private View<?, ?> withReadTimeout(View<?, ?> view, LockstepConnectionFactory factory) {
+        Duration timeout = readTimeout(factory);
+        return timeout == null ? view : view.within(timeout);
+    }
+
+    /** How long a read waits before it counts as a miss; null if outages are not tolerated, so that calls fail. */
+    private @Nullable Duration readTimeout(LockstepConnectionFactory factory) {
+        return properties.caching().onFailure() == LockstepCacheProperties.OnFailure.FAIL
+                ? null
+                : Collections.min(List.of(
+                        properties.caching().timeout(), factory.internals().configuredTimeout()));
     }
 
     Cache databaseCache(String pattern, CacheDefinition definition) {
@@ -124,7 +136,7 @@ final class CacheFeatures implements AutoCloseable {
         return nearCaches.computeIfAbsent(
                 new NearKey(manager, factory, pattern),
                 any -> new NearValues(
-                        withReadTimeout(factory.lockstep().session()),
+                        withReadTimeout(factory.lockstep().session(), factory),
                         Objects.requireNonNull(properties.nearCache().get(pattern))
                                 .spec()));
     }
@@ -143,7 +155,11 @@ final class CacheFeatures implements AutoCloseable {
 
     /** Records that a cache does not get what a property asks for. Warns once for each property. */
     void addLimitation(String property, String cache, String reason) {
-        if (!limitations.containsKey(property)
+        if (property.equals(ALL_MANAGERS)) { // a default, which the user need not know
+            if (unextendedByReason.putIfAbsent(reason, cache) == null) {
+                log.warn("The cache '{}' fails during a Redis outage, because {}", cache, reason);
+            }
+        } else if (!limitations.containsKey(property)
                 && limitations.putIfAbsent(property, "for the cache '" + cache + "', " + reason) == null) {
             log.warn("{} has no effect on the cache '{}': {}", property, cache, reason);
         }
@@ -159,6 +175,12 @@ final class CacheFeatures implements AutoCloseable {
     @Nullable
     String caveat(String property) {
         return caveats.get(property);
+    }
+
+    /** Says which caches fail during an outage, and why. */
+    Stream<String> unextendedCaches() {
+        return unextendedByReason.entrySet().stream()
+                .map(entry -> "the cache '" + entry.getValue() + "' fails then, because " + entry.getKey());
     }
 
     /** For each property that has no effect on some cache, the reason. */

@@ -131,7 +131,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             // would pass from token to token.
             boolean mayCheck = unresolved == null && floor.hasUsedPrimary() && shard.primary.openAddress() != null;
             if (floor.hasUncheckedToken() && (unresolved == PositionMark.UNKNOWN || mayCheck)) {
-                unresolved = floor.checkToken(shard.primary::currentMark);
+                unresolved = floor.checkToken(shard.primary::currentMarkWithoutLock);
             } else if (unresolved == null) {
                 return;
             }
@@ -145,8 +145,8 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         if (mark.position() != null) {
             return;
         }
-        Duration timeout = Duration.ofNanos(core.timeout.nanos());
-        CompletableFuture<?> threadLimitRejection = core.registerWaitingThread(0, shard);
+        Duration timeout = Duration.ofNanos(core.policy.timeoutNanos());
+        CompletableFuture<?> threadLimitRejection = core.registerWaitingThread(0, shard, core.policy);
         CompletableFuture<Void> resolved = new CompletableFuture<>();
         mark.whenResolved(() -> resolved.complete(null));
         threadLimitRejection.whenComplete((never, rejection) -> resolved.complete(null));
@@ -154,7 +154,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         shard.primary.trackPositionEagerly();
         core.environment.scheduler().await(resolved, timeout.toNanos());
         String limit = threadLimitRejection.isDone()
-                ? "because too many threads (maxWaitingThreads) were waiting for the shard"
+                ? "before a limit (maxWaitingThreads or timeoutWithoutFailover) ended the wait"
                 : "within " + timeout.toMillis() + " ms";
         threadLimitRejection.cancel(false);
         if (mark.position() == null && !shard.history.lacksReplicationInfo()) {
@@ -189,7 +189,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             Position position = positionsByLabel.get(labels.get(i));
             if (shard.history.lacksReplicationInfo()) {
                 floors.forShard(shard.history)
-                        .raise(KeyBuckets.ALL, shard.primary.currentMark()); // a near cache must read again
+                        .raise(KeyBuckets.ALL, shard.primary.currentMarkWithoutLock()); // a near cache must read again
             } else if (position != null) {
                 raiseFloor(position, shard);
             } else if (routes.isCluster() && !othersUnseen) {
@@ -220,8 +220,8 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         Lineage verified = shard.history.lineage();
         // The position may come from a primary that this client does not know yet.
         boolean isUnknown = verified != null && verified.fate(position) == Fate.UNKNOWN;
-        floor.raise(KeyBuckets.ALL, position);
-        // rebase() reports a rollback if the current primary lacks the position.
+        floor.raiseToToken(position);
+        // rebase() reports a rollback if the current primary lacks the position, and its history is known.
         floor.rebase();
         if (isUnknown && shard.primary.openAddress() != null) {
             shard.history.unknownHistories.add(position, core.nowNanos());
@@ -241,7 +241,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
 
     /**
      * Raises the floor of the shard that contains a position with an unmatched label, since a later failover there may still lose it.
-     * Reports a rollback if no shard contains it.
+     * Reports a rollback if no shard contains it, unless its history is unknown: anyone can forge such a token.
      */
     private void importUnmatched(Position position, List<ShardRoute> shards) {
         ShardRoute rollbackShard = null;
@@ -255,8 +255,10 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         }
         if (rollbackShard != null) {
             floors.forShard(rollbackShard.history).reportRollback();
-        } else {
+        } else if (shards.stream().anyMatch(shard -> shard.history.knowsHistoryOf(position))) {
             floors.forShard(shards.get(0).history).reportRollbackOfUnknownShard();
+        } else {
+            floors.flagUnknownShardRollback();
         }
     }
 }

@@ -4,10 +4,14 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.FailoverTiming;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.KeySlot;
+import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -32,6 +36,11 @@ public interface TopologySource {
 
     /** Why no primary was ever found, or one that answers is refused; usually empty. */
     String discoveryError();
+
+    /** The categories of {@link #discoveryError}. */
+    default Set<ProblemCause> discoveryErrorCauses() {
+        return Set.of();
+    }
 
     /** The address under which the topology lists this node. */
     NodeAddress canonicalAddress(NodeAddress address);
@@ -62,6 +71,11 @@ public interface TopologySource {
     /** Whether the address leads only to replicas, and no failover is about to change that. */
     default boolean expectsNoPrimary() {
         return false;
+    }
+
+    /** The sentinels and their last answers; empty without sentinels. */
+    default List<SentinelView> sentinels() {
+        return List.of();
     }
 
     /** The delay between connection attempts that keeps this client within its share of a server's load. */
@@ -108,6 +122,11 @@ public interface TopologySource {
         }
 
         @Override
+        public List<SentinelView> sentinels() {
+            return watcher.sentinels();
+        }
+
+        @Override
         public long reconnectDelayNanos() {
             return watcher.dialPause();
         }
@@ -140,6 +159,11 @@ public interface TopologySource {
         @Override
         public String discoveryError() {
             return watcher.problem();
+        }
+
+        @Override
+        public Set<ProblemCause> discoveryErrorCauses() {
+            return watcher.problemCauses();
         }
 
         @Override

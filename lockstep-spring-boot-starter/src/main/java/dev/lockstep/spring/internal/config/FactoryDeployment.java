@@ -21,6 +21,7 @@ import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
 import org.jspecify.annotations.Nullable;
@@ -150,7 +151,7 @@ public final class FactoryDeployment {
     }
 
     private void applyTimeouts(Deployment.Builder builder, LockstepProperties properties) {
-        builder.timeout(properties.timeout());
+        Optional.ofNullable(properties.timeout()).ifPresent(builder::timeout);
         Duration commandTimeout = clientConfiguration.getCommandTimeout();
         if (properties.socketTimeout() != null) {
             builder.socketTimeout(properties.socketTimeout());

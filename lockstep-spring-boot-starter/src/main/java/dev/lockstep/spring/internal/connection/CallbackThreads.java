@@ -4,7 +4,7 @@ import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.lettuce.core.pubsub.api.reactive.RedisPubSubReactiveCommands;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import java.util.List;
-import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.LinkedTransferQueue;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -28,14 +28,15 @@ import reactor.util.context.Context;
  */
 public final class CallbackThreads {
 
+    static final int COUNT = Math.max(2, Runtime.getRuntime().availableProcessors());
+
     /** For callbacks that need no order relative to commands: Pub/Sub messages and near cache loads. */
     public static final CallbackThreads SHARED = new CallbackThreads();
 
     private static final long IDLE_SECONDS = 5;
 
-    private final List<Scheduler> threads = Stream.generate(CallbackThreads::newThread)
-            .limit(Math.max(2, Runtime.getRuntime().availableProcessors()))
-            .toList();
+    private final List<Scheduler> threads =
+            Stream.generate(CallbackThreads::newThread).limit(COUNT).toList();
     private final AtomicInteger turn = new AtomicInteger();
 
     /** Counts as an event loop, since it serves many callers. Unlike Reactor's threads and like Lettuce's, it tolerates {@code block()}. */
@@ -90,8 +91,9 @@ public final class CallbackThreads {
 
     /** Needs no shutdown, since the thread ends when idle. So it also delivers the failures of a client that is closing. */
     private static Scheduler newThread() {
+        // The queue is lock-free, so that no subscriber delays an event loop.
         ThreadPoolExecutor executor = new ThreadPoolExecutor(
-                1, 1, IDLE_SECONDS, TimeUnit.SECONDS, new LinkedBlockingQueue<>(), CallbackThread::new);
+                1, 1, IDLE_SECONDS, TimeUnit.SECONDS, new LinkedTransferQueue<>(), CallbackThread::new);
         executor.allowCoreThreadTimeOut(true);
         return Schedulers.fromExecutor(executor);
     }

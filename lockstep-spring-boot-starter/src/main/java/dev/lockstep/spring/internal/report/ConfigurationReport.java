@@ -4,7 +4,6 @@ import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.internal.EffectiveSettings;
 import dev.lockstep.spring.internal.config.ClientProperties;
-import dev.lockstep.spring.internal.config.Preset;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.spring.internal.reflect.PrivateField;
 import java.util.ArrayList;
@@ -13,7 +12,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -72,7 +70,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         }
     }
 
-    /** The report's lines, keyed by {@code defaults}, {@code factory NAME}, {@code cache NAME} or {@code ignored PROPERTY}. Contacts no server. */
+    /** The report's lines, keyed by {@code factory NAME}, {@code cache NAME} or {@code ignored PROPERTY}. Contacts no server. */
     public Map<String, String> entries() {
         return report().entries();
     }
@@ -87,11 +85,6 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         });
 
         Map<String, String> entries = new LinkedHashMap<>();
-        Map<String, Object> preset = Preset.applied(context.getEnvironment());
-        if (!preset.isEmpty()) {
-            entries.put(
-                    "defaults", preset.entrySet().stream().map(Object::toString).collect(Collectors.joining(", ")));
-        }
         List<LockstepConnectionFactory> factories = new ArrayList<>();
         boolean allCreated = true;
         boolean hasWarning = false;
@@ -121,7 +114,8 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
                                     beans.getBean(LockstepProperties.class),
                                     client));
         }
-        if (client.replaceRedissonFactory() && !beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
+        if (RedissonConfiguration.isRequested(context.getEnvironment())
+                && !beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
             ignored.put(
                     RedissonConfiguration.PROPERTY,
                     "It applies only if the application's single connection factory is declared as a"
@@ -171,8 +165,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
         }
         if (RedissonConfiguration.isApplicable(beans)
                 && !beans.getBean(ClientProperties.class).replaceRedissonFactory()) {
-            return FactoryStatus.bypassing("Set " + RedissonConfiguration.PROPERTY
-                    + "=true to use Lockstep for templates, caches and listeners. The RedissonClient is not affected");
+            return new FactoryStatus(WITHOUT_LOCKSTEP + RedissonConfiguration.PROPERTY + " is false", false);
         }
         if (type == LettuceConnectionFactory.class) {
             return FactoryStatus.bypassing(
