@@ -88,7 +88,7 @@ final class FactoryReplacer
         LettuceConnectionFactory original = (LettuceConnectionFactory) bean;
         LockstepConnectionFactory replacement;
         try {
-            replacement = createReplacement(original, name, deploymentOf(original, name));
+            replacement = createReplacement(original, name, deploymentOf(original));
         } catch (IllegalArgumentException e) {
             throw new IllegalArgumentException(
                     StartupFailures.withAdvice(String.valueOf(e.getMessage())), e.getCause());
@@ -99,7 +99,7 @@ final class FactoryReplacer
         return replacement;
     }
 
-    private Deployment deploymentOf(LettuceConnectionFactory original, String name) {
+    private Deployment deploymentOf(LettuceConnectionFactory original) {
         LockstepProperties properties = beans.getBean(LockstepProperties.class);
         ClientProperties clientProperties = beans.getBean(ClientProperties.class);
         // addTo() adds the addresses in spring.data.redis.masterreplica.nodes, which Spring Boot 3 does not read.

@@ -52,7 +52,9 @@ public final class BlockTime {
         }
         try {
             double time = Double.parseDouble(arguments.get(index));
-            return time == 0 ? FOREVER_NANOS : (long) Math.max(0, Math.min((double) FOREVER_NANOS, time * (double) unit.toNanos(1)));
+            return time == 0
+                    ? FOREVER_NANOS
+                    : (long) Math.max(0, Math.min((double) FOREVER_NANOS, time * (double) unit.toNanos(1)));
         } catch (NumberFormatException e) {
             return 0;
         }
