@@ -3,8 +3,9 @@ package dev.lockstep.spring.cache;
 import dev.lockstep.spring.internal.connection.CacheWrite;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.HashMap;
-import java.util.HashSet;
+import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -25,7 +26,7 @@ final class LaterPuts implements CacheWrite.DeletionFilter {
     private final Map<ByteBuffer, CompletableFuture<Boolean>> byKey = new HashMap<>();
 
     /** The puts that were in flight when their keys were spared. Waiting for them then would deadlock a locking cache writer. */
-    private final Set<CompletableFuture<Boolean>> unconfirmed = new HashSet<>();
+    private final Set<CompletableFuture<Boolean>> unconfirmed = Collections.newSetFromMap(new IdentityHashMap<>());
 
     synchronized void add(byte[] key, CompletableFuture<Boolean> isStored) {
         ByteBuffer wrappedKey = ByteBuffer.wrap(key);
