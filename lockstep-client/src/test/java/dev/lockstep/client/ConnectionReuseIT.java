@@ -288,9 +288,9 @@ class ConnectionReuseIT {
         long id = clientId();
         try (Exclusive<String, String> own = client.exclusive()) {
             server.command("CLIENT", "KILL", "ID", Long.toString(id));
-            server.command("ACL", "SETUSER", "default", "-client");
+            server.command("ACL", "SETUSER", "default", "off");
             own.connection().setTimeout(Duration.ofSeconds(2));
-            assertThatThrownBy(() -> own.sync().watch("count")).hasMessageContaining("NOPERM");
+            assertThatThrownBy(() -> own.sync().watch("count")).hasMessageMatching("(?s).*(NOAUTH|WRONGPASS).*");
         }
     }
 }

@@ -317,7 +317,7 @@ class ReadAvailabilityIT {
             SessionToken ofEarlierRelease = SessionToken.parse(token.toString().replaceFirst("~slots-f{16}.*", ""));
             assertThat(ofEarlierRelease.positionsByShard()).hasSize(1);
             assertThat(first.floors())
-                    .extracting("byShard", InstanceOfAssertFactories.MAP)
+                    .extracting("byShard.plain", InstanceOfAssertFactories.MAP)
                     .hasSize(1);
 
             long infos = unused.calls("info");

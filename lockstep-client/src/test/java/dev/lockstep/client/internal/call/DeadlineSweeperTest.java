@@ -15,6 +15,7 @@ import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandType;
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
@@ -52,7 +53,7 @@ class DeadlineSweeperTest {
                 }
             },
             () -> {},
-            null);
+            List.of());
 
     private Call add() {
         return add(CommandType.PING);
