@@ -159,8 +159,7 @@ class FactoryReplacerIT {
         Applications.runner(REDIS)
                 .withPropertyValues("spring.data.redis.timeout=300ms")
                 .run(application -> assertThat(log)
-                        .contains("does not apply to Lockstep calls")
-                        .doesNotContain("the Lettuce options", "does not use Lockstep"));
+                        .doesNotContain("spring.data.redis.timeout", "the Lettuce options", "does not use Lockstep"));
         var hasty = LettuceClientConfiguration.builder()
                 .commandTimeout(Duration.ofMillis(200))
                 .clientOptions(ClientOptions.builder()
@@ -178,7 +177,6 @@ class FactoryReplacerIT {
                                 "autoReconnect",
                                 "requestQueueSize",
                                 "timeoutOptions",
-                                "commandTimeout",
                                 "lockstep.key-timeout"));
     }
 
