@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -355,7 +356,7 @@ public final class Lockstep implements AutoCloseable {
         private ReplicaPreference replicaPreference = ReplicaPreference.NONE;
         private @Nullable Boolean waitForFailover;
         private @Nullable Duration timeoutWithoutFailover;
-        private int maxWaitingThreads = Limits.UNLIMITED;
+        private IntSupplier maxWaitingThreads = Limits.UNLIMITED;
         private boolean shareWaitingLimit = true;
         private int heldCalls = (int) Math.max(65_536, Math.min(Integer.MAX_VALUE, HEAP_BYTES / 4096));
         private long heldBytes = Math.max(64L << 20, HEAP_BYTES / 8);
@@ -430,7 +431,13 @@ public final class Lockstep implements AutoCloseable {
          * limit.
          */
         public Builder maxWaitingThreads(int max) {
-            maxWaitingThreads = (int) atLeastOne("maxWaitingThreads", max);
+            atLeastOne("maxWaitingThreads", max);
+            return maxWaitingThreads(() -> max);
+        }
+
+        /** The same for a limit that changes, as when several clients share a pool. The supplier must not block. */
+        public Builder maxWaitingThreads(IntSupplier max) {
+            maxWaitingThreads = max;
             return this;
         }
 

@@ -7,6 +7,7 @@ import dev.lockstep.spring.internal.config.ClientProperties;
 import dev.lockstep.spring.internal.config.FactoryDeployment;
 import dev.lockstep.spring.internal.config.MasterReplicaNodesProperty;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
+import dev.lockstep.spring.internal.config.WebServerPool;
 import dev.lockstep.spring.internal.connection.KeyEventSetting;
 import dev.lockstep.spring.internal.report.IgnoredSettings;
 import dev.lockstep.topology.Deployment;
@@ -16,6 +17,7 @@ import java.time.Duration;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.SmartInitializingSingleton;
@@ -34,6 +36,7 @@ final class FactoryReplacer
     private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
     private final IdentityHashMap<Object, LockstepConnectionFactory> replacementByOriginal = new IdentityHashMap<>();
+    private final List<Lockstep> clients = new CopyOnWriteArrayList<>();
 
     FactoryReplacer(ConfigurableListableBeanFactory beans, Environment environment) {
         this.beans = beans;
@@ -96,6 +99,7 @@ final class FactoryReplacer
         synchronized (replacementByOriginal) {
             replacementByOriginal.put(bean, replacement);
         }
+        clients.add(replacement.lockstep());
         return replacement;
     }
 
@@ -136,7 +140,9 @@ final class FactoryReplacer
         Optional.ofNullable(clientProperties.waitForFailover()).ifPresent(builder::waitForFailover);
         Optional.ofNullable(properties.held().calls()).ifPresent(builder::heldCalls);
         Optional.ofNullable(properties.held().size()).map(DataSize::toBytes).ifPresent(builder::heldBytes);
-        clientProperties.waitingThreadLimit(beans, environment).ifPresent(builder::maxWaitingThreads);
+        WebServerPool.maxWaitingThreads(beans, environment)
+                .ifPresent(total -> builder.maxWaitingThreads(() -> shareOf(total)));
+        Optional.ofNullable(clientProperties.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);
         original.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
         original.getClientConfiguration()
                 .getClientOptions()
@@ -156,6 +162,13 @@ final class FactoryReplacer
                 builder.connectLater(), deployment, views, keyEventSetting, original, noReplicasWait);
     }
 
+    /** Divides the web server's threads among the factories that lack a primary now. */
+    private int shareOf(int threads) {
+        long waiting =
+                clients.stream().filter(client -> client.problem() != null).count();
+        return (int) Math.max(1, threads / Math.max(1, waiting));
+    }
+
     /** Spring closes only the original bean, so this closes its replacement. */
     @Override
     public void postProcessBeforeDestruction(Object bean, String name) {
@@ -164,6 +177,7 @@ final class FactoryReplacer
             replacement = replacementByOriginal.remove(bean);
         }
         if (replacement != null) {
+            clients.remove(replacement.lockstep());
             replacement.destroy();
         }
     }

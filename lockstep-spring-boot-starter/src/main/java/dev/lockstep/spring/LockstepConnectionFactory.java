@@ -120,7 +120,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         this.original = original;
         this.views = views;
         this.transactionLimit = TransactionLimit.of(original.getClientConfiguration());
-        this.sharedConnections = new ViewConnections(views.shared(lockstep));
+        this.sharedConnections = new ViewConnections(views.shared(lockstep), this::hasReplicas);
         this.primaryAwaiter = new PrimaryAwaiter(lockstep);
         this.keyEventSetting = keyEventSetting;
         keyEventSetting.setClient(lockstep);
@@ -134,6 +134,11 @@ public class LockstepConnectionFactory extends FactorySettings {
     static Duration commandTimeout(LettuceConnectionFactory original) {
         Duration timeout = original.getClientConfiguration().getCommandTimeout();
         return timeout.isZero() || timeout.isNegative() || timeout.compareTo(NO_TIMEOUT) > 0 ? NO_TIMEOUT : timeout;
+    }
+
+    private boolean hasReplicas() {
+        return lockstep.topology().shards().stream()
+                .anyMatch(shard -> !shard.replicas().isEmpty());
     }
 
     /** The client behind all connections of this factory. Use it directly to choose another read routing, session or write durability. */
@@ -285,7 +290,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         if (connection == null) {
             throw new IllegalStateException("LockstepConnectionFactory has not been started; call start() first");
         }
-        return CacheWrite.route(connection, Objects.requireNonNull(invalidatingReactiveConnection));
+        return CacheWrite.route(connection, Objects.requireNonNull(invalidatingReactiveConnection), sharedConnections);
     }
 
     /**
@@ -346,7 +351,7 @@ public class LockstepConnectionFactory extends FactorySettings {
 
     @Override
     public void stop() {
-        CompletableFuture.allOf(backgroundWork.get())
+        CompletableFuture.allOf(backgroundWork.getAndSet(CompletableFuture.completedFuture(null)))
                 .orTimeout(Math.min(deployment.timeout().toNanos(), MAX_STOP_WAIT.toNanos()), TimeUnit.NANOSECONDS)
                 .exceptionally(failure -> null) // the work reports its own failure
                 .join();
@@ -398,7 +403,9 @@ public class LockstepConnectionFactory extends FactorySettings {
 
         @Override
         public ViewConnections connections(Session session, boolean replicasAllowed) {
-            return new ViewConnections(replicasAllowed ? views.forSession(session) : views.onPrimary(session));
+            return new ViewConnections(
+                    replicasAllowed ? views.forSession(session) : views.onPrimary(session),
+                    LockstepConnectionFactory.this::hasReplicas);
         }
 
         @Override

@@ -9,12 +9,13 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.spring.cache.LockstepCacheAutoConfiguration;
-import dev.lockstep.spring.internal.config.ClientProperties;
+import dev.lockstep.spring.internal.config.WebServerPool;
 import dev.lockstep.spring.internal.report.ConfigurationReport;
 import java.time.Duration;
 import java.util.Map;
 import java.util.OptionalInt;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -101,6 +102,43 @@ class DefaultsIT {
     }
 
     @Test
+    void aWrongPasswordFailsCallsWithoutTheirTimeout() {
+        try (LocalDeployment own = LocalRedis.standalone().password("right").start()) {
+            application(own, "spring.data.redis.password=wrong", "spring.data.redis.timeout=1h")
+                    .run(application -> assertThat(CompletableFuture.supplyAsync(
+                                    () -> application
+                                            .getBean(StringRedisTemplate.class)
+                                            .hasKey("key"),
+                                    task -> new Thread(task).start()))
+                            .failsWithin(Duration.ofSeconds(60))
+                            .withThrowableOfType(ExecutionException.class)
+                            .withMessageContaining("WRONGPASS"));
+        }
+    }
+
+    @Test
+    void aCleanRestartOfASingleServerDeletesNoEntry() {
+        try (LocalDeployment own = LocalRedis.standalone()
+                .config("appendonly", "yes")
+                .config("appendfsync", "always")
+                .start()) {
+            application(own).withUserConfiguration(OwnManager.class).run(application -> {
+                Cache codes = application.getBean(CacheManager.class).getCache("codes");
+                Lockstep client = application.getBean(Lockstep.class);
+                client.primary().sync().ping();
+                codes.put("ada", "123");
+                LocalServer primary = own.primary();
+
+                primary.kill();
+                await().until(() -> client.problem() != null);
+                primary.restart();
+
+                assertThat(client.primary().sync().exists("codes::ada")).isOne();
+            });
+        }
+    }
+
+    @Test
     void springsTimeoutOutlastsAFailoverAndABlockingCommandButNotAnOutage() {
         try (LocalDeployment group =
                 LocalRedis.sentinel().downAfter(Duration.ofSeconds(3)).start()) {
@@ -138,9 +176,8 @@ class DefaultsIT {
                         "server.jetty.threads.max=21",
                         "server.undertow.threads.worker=1")
                 .withBean(factory)
-                .run(application -> assertThat(application
-                                .getBean(ClientProperties.class)
-                                .waitingThreadLimit(application.getBeanFactory(), application.getEnvironment()))
+                .run(application -> assertThat(WebServerPool.maxWaitingThreads(
+                                application.getBeanFactory(), application.getEnvironment()))
                         .isEqualTo(limit == null ? OptionalInt.empty() : OptionalInt.of(limit)));
     }
 

@@ -19,7 +19,6 @@ import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.resource.ClientResources;
 import java.time.Duration;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -70,7 +69,7 @@ public final class TopologyWatcher implements AutoCloseable {
     private final CompletableFuture<Topology> firstTopology = new CompletableFuture<>();
 
     private volatile Message problem = Message.EMPTY;
-    private volatile Set<ProblemCause> problemCauses = Set.of(ProblemCause.NOT_POLLED);
+    private volatile @Nullable TopologyException discoveryFailure;
     private volatile boolean closed;
 
     /**
@@ -219,9 +218,9 @@ public final class TopologyWatcher implements AutoCloseable {
         return problem.toString();
     }
 
-    /** The categories of {@link #problem}. */
-    public Set<ProblemCause> problemCauses() {
-        return problemCauses;
+    /** Why no primary has been verified yet; null once one has, and before the first attempt. */
+    public @Nullable TopologyException discoveryFailure() {
+        return discoveryFailure;
     }
 
     /**
@@ -483,7 +482,7 @@ public final class TopologyWatcher implements AutoCloseable {
         public void onUnverified(Diagnosis diagnosis) {
             TopologyException reason = diagnosis.toException();
             problem = Message.from(reason);
-            problemCauses = reason.causes();
+            discoveryFailure = reason;
             if (!startupResult.isDone() && diagnosis.isPermanentFailure()) {
                 startupResult.completeExceptionally(reason);
             }
@@ -491,7 +490,7 @@ public final class TopologyWatcher implements AutoCloseable {
 
         @Override
         public void onVerified(Topology before, Topology after) {
-            problemCauses = Set.of();
+            discoveryFailure = null;
             String refusal = tracker.refusal();
             problem = refusal.isEmpty() ? Message.EMPTY : Message.verbatim(refusal);
             if (after.version() != before.version()) {

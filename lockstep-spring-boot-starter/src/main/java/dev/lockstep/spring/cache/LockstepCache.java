@@ -11,6 +11,7 @@ import dev.lockstep.spring.internal.CallPath;
 import dev.lockstep.spring.internal.DeferredEvictions;
 import dev.lockstep.spring.internal.Expiries;
 import dev.lockstep.spring.internal.ValueLoaders;
+import dev.lockstep.spring.internal.connection.CacheWrite;
 import dev.lockstep.topology.internal.Causes;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -375,7 +376,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
                 redisKey,
                 bytes,
                 blocking,
-                outages.write(isFill ? Operation.FILL : Operation.UPDATE, scope, redisKey, storage));
+                outages.write(isFill ? Operation.FILL : Operation.UPDATE, scope, redisKey, bytes, storage));
     }
 
     private void supersede(byte[] redisKey) {
@@ -423,7 +424,8 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
         Duration ttl = Expiries.of(this, key, value);
         CacheCommand<byte[]> put = pendingClears.spare(
                 redisKey,
-                CacheCommand.blocking(() -> getCacheWriter().putIfAbsent(getName(), redisKey, bytes, ttl)),
+                CacheCommand.blocking(() ->
+                        CacheWrite.of(null).call(() -> getCacheWriter().putIfAbsent(getName(), redisKey, bytes, ttl))),
                 Objects::isNull);
         boolean isBeingCleared = pendingClears.coversKey(redisKey);
         byte[] existing = CacheCommand.resultOf(put.send(null));

@@ -224,6 +224,12 @@ final class OutageTracker implements AutoCloseable {
     /** Changes a key, or marks it dirty during an outage. The result is null then. */
     <T> CompletableFuture<@Nullable T> write(
             Operation operation, CacheScope scope, byte[] key, CacheCommand<T> command) {
+        return write(operation, scope, key, null, command);
+    }
+
+    /** @param value what the command stores. If it times out, and Redis turns out to have run it, the entry stays */
+    <T> CompletableFuture<@Nullable T> write(
+            Operation operation, CacheScope scope, byte[] key, byte @Nullable [] value, CacheCommand<T> command) {
         int startsBefore = outageStarts.get();
         Action action = deferOrDecide(operation, scope, key, null);
         if (action == Action.SKIP) {
@@ -232,7 +238,7 @@ final class OutageTracker implements AutoCloseable {
         Thread caller = Thread.currentThread();
         return command.send(action == Action.SEND ? updateTimeout : readTimeout).handle((result, failure) -> {
             if (failure != null) {
-                onWriteFailed(operation, scope, key, CacheCommand.unwrap(failure));
+                onWriteFailed(operation, scope, key, value, CacheCommand.unwrap(failure));
             } else if (outageStarts.get() != startsBefore) {
                 // An outage began while this write was in flight. A newer write of the key may have been deferred, so
                 // this value must not stay.
@@ -263,7 +269,8 @@ final class OutageTracker implements AutoCloseable {
         return outage.markDirty(scope, key, loaded);
     }
 
-    private void onWriteFailed(Operation operation, CacheScope scope, byte[] key, RuntimeException failure) {
+    private void onWriteFailed(
+            Operation operation, CacheScope scope, byte[] key, byte @Nullable [] value, RuntimeException failure) {
         throwUnlessTolerated(failure);
         if (isOutOfMemory(failure) && !outOfMemoryLogged.getAndSet(true)) {
             log.warn("Caching is paused because Redis is out of memory. Raise maxmemory, or set a"
@@ -273,7 +280,7 @@ final class OutageTracker implements AutoCloseable {
         do {
             // A primary that only refuses writes goes on serving the keys that are not dirty.
             outage = isOutage(failure) ? onUnreachable(key, reasonOf(failure)) : getOrStartOutage(key);
-        } while (!defer(outage, operation, scope, key, null) && !closed);
+        } while (!defer(outage, operation, scope, key, value) && !closed);
         recordIfRefused(shardOf(key), outage, failure);
     }
 

@@ -14,6 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -117,6 +118,45 @@ class UnansweredWritesIT {
                             .isEqualTo("loaded"));
             assertThat(hasEntry()).isFalse();
         });
+    }
+
+    @Test
+    void aLockingWritersLockIsReleased() {
+        withCache("locking", "fail", cache -> {
+            server.command("CLIENT", "PAUSE", "60000", "WRITE");
+            CompletableFuture<Void> clear =
+                    CompletableFuture.runAsync(cache::invalidate, task -> new Thread(task).start());
+            await().atMost(BOUND)
+                    .until(() ->
+                            String.valueOf(server.command("INFO", "clients")).contains("blocked_clients:1"));
+            link.connections().forEach(LinkConnection::holdReplies);
+            server.command("CLIENT", "UNPAUSE");
+            await().atMost(BOUND)
+                    .until(() -> server.command("EXISTS", "prices~lock").equals(1L));
+
+            link.connections().forEach(LinkConnection::reset);
+
+            await().atMost(BOUND)
+                    .until(() -> clear.isDone()
+                            && server.command("EXISTS", "prices~lock").equals(0L));
+        });
+    }
+
+    @Test
+    void aPutThatTimesOutStaysIfRedisHasRunIt() {
+        CachesIT.shop(redis, "lockstep.caching.timeout=1s")
+                .withUserConfiguration(Writers.class)
+                .run(application -> {
+                    application.getBean(Lockstep.class).primary().sync().ping();
+                    Cache cache =
+                            application.getBean("standard", CacheManager.class).getCache("prices");
+                    link.connections().forEach(LinkConnection::holdReplies);
+                    cache.put("apple", "new");
+
+                    link.connections().forEach(LinkConnection::release);
+
+                    await().atMost(BOUND).until(() -> cache.get("apple") != null);
+                });
     }
 
     @ParameterizedTest

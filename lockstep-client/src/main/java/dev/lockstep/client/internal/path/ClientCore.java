@@ -72,7 +72,7 @@ public final class ClientCore {
         if (timeout.dependsOnFailover()) {
             limiters.add(new FailoverWaitLimit(routes, timeout));
         }
-        if (limits.maxWaitingThreads() != Limits.UNLIMITED) {
+        if (!Limits.UNLIMITED.equals(limits.maxWaitingThreads())) {
             limiters.add(new WaitingThreadLimit(routes, limits.maxWaitingThreads(), limits.shareWaitingLimit()));
         }
         this.deadlines = new DeadlineSweeper(environment.scheduler(), routes::removeCompleted, limiters);

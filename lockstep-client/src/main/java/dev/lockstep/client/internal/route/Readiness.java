@@ -8,6 +8,7 @@ import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.TopologyException;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -30,12 +31,15 @@ public final class Readiness {
     /** Whether no primary is connected, or only slow, or about to be replaced. */
     public static boolean isDown(RoutingTable routes) {
         TopologySource topology = routes.environment.topology();
-        Stream<ProblemCause> ofPrimaries = topology.current().shards().stream()
+        Stream<ProblemCause> causes = topology.current().shards().stream()
                 .flatMap(shard -> Stream.ofNullable(shard.primary()))
                 .map(Node::cause);
+        if (topology.current().version() == 0) {
+            TopologyException failure = topology.discoveryFailure();
+            causes = failure == null ? Stream.of(ProblemCause.NOT_POLLED) : failure.causes().stream();
+        }
         return routes.shards().stream().allMatch(shard -> shard.primary.openAddress() == null)
-                && Stream.concat(ofPrimaries, topology.discoveryErrorCauses().stream())
-                        .noneMatch(MAY_ANSWER::contains)
+                && causes.noneMatch(MAY_ANSWER::contains)
                 && !isFailoverPossible(routes);
     }
 
@@ -50,6 +54,7 @@ public final class Readiness {
                 ? 2 * shards.stream().filter(Readiness::hasPrimary).count() > shards.size()
                 : topology.sentinels().stream().anyMatch(SentinelView::reachable);
         return canElect
+                && topology.isolatedPrimary() == null
                 && shards.stream().allMatch(shard -> hasPrimary(shard) || hasCandidate(shard))
                 && (shards.stream().anyMatch(Readiness::hasCandidate) || isConnecting(routes));
     }

@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -44,19 +45,16 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
     private record StalledCall(Call call, Group group) {}
 
     private final RoutingTable routes;
-    private final int maxThreads;
+    private final IntSupplier limit;
     private final boolean sharedByShards;
-    private final String reason;
     private final Map<Group, Long> enforcedUntilNanos = new HashMap<>();
     private IdentityHashMap<Call, Long> stalledSinceNanos = new IdentityHashMap<>();
     private long inspectedAtNanos;
 
-    public WaitingThreadLimit(RoutingTable routes, int maxThreads, boolean sharedByShards) {
+    public WaitingThreadLimit(RoutingTable routes, IntSupplier limit, boolean sharedByShards) {
         this.routes = routes;
-        this.maxThreads = maxThreads;
+        this.limit = limit;
         this.sharedByShards = sharedByShards;
-        this.reason = "and was aborted because too many threads (maxWaitingThreads is " + maxThreads
-                + ") were waiting for Redis to become available";
     }
 
     /**
@@ -89,7 +87,7 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
         }
         enforcedUntilNanos.values().removeIf(untilNanos -> nowNanos - untilNanos > 0);
         stalled.removeIf(each -> !enforcedUntilNanos.containsKey(each.group));
-        int rejected = rejectExcess(stalled, nowNanos);
+        int rejected = stalled.isEmpty() ? 0 : rejectExcess(stalled, limit.getAsInt(), nowNanos);
         routes.environment.events().counters().callsRejected.add(rejected);
         return rejected > 0;
     }
@@ -138,7 +136,7 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
                 : shard == null || !node.equals(shard.primary.target());
     }
 
-    private int rejectExcess(List<StalledCall> calls, long nowNanos) {
+    private int rejectExcess(List<StalledCall> calls, int maxThreads, long nowNanos) {
         calls.sort(Comparator.comparingLong(each -> each.call.invokedAtNanos - nowNanos));
         Map<Group, Set<Thread>> admittedByGroup = new HashMap<>();
         int rejected = 0;
@@ -148,7 +146,7 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
             Set<Thread> admitted = admittedByGroup.computeIfAbsent(counted, absent -> new HashSet<>());
             if (admitted.size() < maxThreads) {
                 admitted.add(call.caller);
-            } else if (!admitted.contains(call.caller) && reject(call, stalled.group.shard, nowNanos)) {
+            } else if (!admitted.contains(call.caller) && reject(call, stalled.group.shard, maxThreads, nowNanos)) {
                 rejected++;
             }
         }
@@ -159,7 +157,9 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
      * Fails the call if that is allowed, and returns whether it did. A call in flight is failed only if its primary has been unavailable
      * for the whole grace period, since a write's outcome is then unknown.
      */
-    private boolean reject(Call call, @Nullable ShardRoute shard, long nowNanos) {
+    private boolean reject(Call call, @Nullable ShardRoute shard, int maxThreads, long nowNanos) {
+        String reason = "and was aborted because too many threads (maxWaitingThreads is " + maxThreads
+                + ") were waiting for Redis to become available";
         String waitReason = shard == null ? "the cluster did not serve its slot" : shard.waitReason();
         if (shard != null && isPastGrace(call, nowNanos)) {
             call.abort(reason, waitReason);

@@ -2,6 +2,7 @@ package dev.lockstep.client.internal.runtime;
 
 import dev.lockstep.client.OnUncovered;
 import java.time.Duration;
+import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -25,8 +26,8 @@ public record Limits(
         OnUncovered onUncovered,
         @Nullable Boolean waitForFailover,
         @Nullable Duration timeoutWithoutFailover,
-        int maxWaitingThreads,
+        IntSupplier maxWaitingThreads,
         boolean shareWaitingLimit) {
 
-    public static final int UNLIMITED = Integer.MAX_VALUE;
+    public static final IntSupplier UNLIMITED = () -> Integer.MAX_VALUE;
 }

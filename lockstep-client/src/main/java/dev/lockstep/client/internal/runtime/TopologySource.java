@@ -4,14 +4,13 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.FailoverTiming;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.List;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,9 +36,9 @@ public interface TopologySource {
     /** Why no primary was ever found, or one that answers is refused; usually empty. */
     String discoveryError();
 
-    /** The categories of {@link #discoveryError}. */
-    default Set<ProblemCause> discoveryErrorCauses() {
-        return Set.of();
+    /** Why no primary has been verified yet; null once one has, and before the first attempt. */
+    default @Nullable TopologyException discoveryFailure() {
+        return null;
     }
 
     /** The address under which the topology lists this node. */
@@ -162,8 +161,8 @@ public interface TopologySource {
         }
 
         @Override
-        public Set<ProblemCause> discoveryErrorCauses() {
-            return watcher.problemCauses();
+        public @Nullable TopologyException discoveryFailure() {
+            return watcher.discoveryFailure();
         }
 
         @Override

@@ -16,7 +16,7 @@ class HeldCallQueueTest {
 
     private static HeldCallQueue queue(int maxCalls) {
         return new HeldCallQueue(new HeldCallLimits(
-                new Limits(maxCalls, 1 << 30, 1, Duration.ZERO, OnUncovered.WAIT, null, null, 1, true)));
+                new Limits(maxCalls, 1 << 30, 1, Duration.ZERO, OnUncovered.WAIT, null, null, Limits.UNLIMITED, true)));
     }
 
     @Test

@@ -3,13 +3,9 @@ package dev.lockstep.spring.internal.config;
 import dev.lockstep.spring.LockstepProperties;
 import java.time.Duration;
 import java.util.Map;
-import java.util.OptionalInt;
 import org.jspecify.annotations.Nullable;
-import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
-import org.springframework.core.env.Environment;
-import org.springframework.data.redis.connection.RedisConnectionFactory;
 
 /**
  * Further settings of the client. Separate from {@link LockstepProperties}, whose components are released.
@@ -17,7 +13,7 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
  * @param waitForFailover Whether the timeout of calls is always raised to what a failover needs (true), or never (false). Default: see
  *     lockstep.timeout.
  * @param maxWaitingThreads How many platform threads may wait for unavailable shards of one connection factory. Calls from additional
- *     threads fail immediately. Default: three quarters of the embedded web server's pool, divided among the factories; else no limit.
+ *     threads fail immediately. Default: three quarters of the embedded web server's pool, divided among the factories that wait; else no limit.
  * @param shareWaitingLimit Whether lockstep.max-waiting-threads is for all unavailable shards together, instead of for each.
  * @param holdWhenIsolated Whether calls wait while sentinels that this process cannot reach may have replaced its primary.
  * @param keepAliveTimeout How long packets, including keepalive probes, may go unacknowledged before a connection is closed.
@@ -53,19 +49,5 @@ public record ClientProperties(
             throw new IllegalArgumentException(
                     "lockstep.keep-alive-timeout must be positive, but was " + keepAliveTimeout.toMillis() + " ms");
         }
-    }
-
-    /** The limit for each connection factory. By default a quarter of the web server's threads never waits. */
-    public OptionalInt waitingThreadLimit(ConfigurableListableBeanFactory beans, Environment environment) {
-        if (maxWaitingThreads != null) {
-            return OptionalInt.of(maxWaitingThreads);
-        }
-        // Redisson's factory does not count beside its replacement.
-        int factories = beans.containsBeanDefinition(RedissonConfiguration.BEAN)
-                ? 1
-                : Math.max(1, beans.getBeanNamesForType(RedisConnectionFactory.class, true, false).length);
-        return WebServerPool.maxThreads(beans, environment).stream()
-                .map(threads -> (int) Math.max(1, threads * 3L / 4 / factories))
-                .findAny();
     }
 }

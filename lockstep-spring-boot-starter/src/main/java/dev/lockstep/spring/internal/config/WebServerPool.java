@@ -7,7 +7,7 @@ import org.springframework.core.env.Environment;
 import org.springframework.util.ClassUtils;
 
 /** Finds the size of the embedded web server's thread pool in its properties, since the server starts after the Redis client. */
-final class WebServerPool {
+public final class WebServerPool {
 
     private static final String FACTORY_TYPE = "org.springframework.boot.web.server.WebServerFactory";
 
@@ -18,8 +18,14 @@ final class WebServerPool {
 
     private WebServerPool() {}
 
-    /** Empty if no pool with a bound runs the application's requests. */
-    static OptionalInt maxThreads(ConfigurableListableBeanFactory beans, Environment environment) {
+    /** How many threads may wait for Redis, so that a quarter stays free. Empty if no bounded pool runs the application's requests. */
+    public static OptionalInt maxWaitingThreads(ConfigurableListableBeanFactory beans, Environment environment) {
+        return maxThreads(beans, environment).stream()
+                .map(threads -> (int) Math.max(1, threads * 3L / 4))
+                .findAny();
+    }
+
+    private static OptionalInt maxThreads(ConfigurableListableBeanFactory beans, Environment environment) {
         Binder binder = Binder.get(environment);
         ClassLoader loader = beans.getBeanClassLoader();
         boolean virtual = Runtime.version().feature() >= 21

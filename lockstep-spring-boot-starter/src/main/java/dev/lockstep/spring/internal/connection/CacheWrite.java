@@ -13,9 +13,11 @@ import io.lettuce.core.protocol.CommandType;
 import java.lang.reflect.Method;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.Objects;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import reactor.core.publisher.Mono;
 
 /**
  * A put, eviction or clear that a cache runs on this thread. Its deletions, and its commands on the entry's key, use
@@ -76,6 +78,13 @@ public final class CacheWrite {
             return ordinary;
         }
         return InterfaceProxy.of(RedisAsyncCommands.class, (method, arguments) -> {
+            byte[] lock = WriterLocks.keyOf(method, arguments);
+            if (lock != null) {
+                var reply = (RedisFuture<?>) InterfaceProxy.invokeOn(ordinary, method, arguments);
+                Objects.requireNonNull(reply)
+                        .whenComplete((result, failure) -> WriterLocks.onFailure(failure, method, lock, connections));
+                return reply;
+            }
             if (!write.invalidates(method, arguments)) {
                 return InterfaceProxy.invokeOn(ordinary, method, arguments);
             }
@@ -101,17 +110,21 @@ public final class CacheWrite {
     @SuppressWarnings("unchecked")
     public static StatefulRedisConnection<ByteBuffer, ByteBuffer> route(
             StatefulRedisConnection<ByteBuffer, ByteBuffer> ordinary,
-            StatefulRedisConnection<ByteBuffer, ByteBuffer> invalidating) {
+            StatefulRedisConnection<ByteBuffer, ByteBuffer> invalidating,
+            ViewConnections connections) {
         CacheWrite write = CURRENT.get();
         if (write == null) {
             return ordinary;
         }
-        Object commands = InterfaceProxy.of(
-                RedisReactiveCommands.class,
-                (method, arguments) -> InterfaceProxy.invokeOn(
-                        (write.invalidates(method, arguments) ? invalidating : ordinary).reactive(),
-                        method,
-                        arguments));
+        Object commands = InterfaceProxy.of(RedisReactiveCommands.class, (method, arguments) -> {
+            byte[] lock = WriterLocks.keyOf(method, arguments);
+            boolean invalidates = lock == null && write.invalidates(method, arguments);
+            Object reply =
+                    InterfaceProxy.invokeOn((invalidates ? invalidating : ordinary).reactive(), method, arguments);
+            return lock != null && reply instanceof Mono<?> mono
+                    ? mono.doOnError(failure -> WriterLocks.onFailure(failure, method, lock, connections))
+                    : reply;
+        });
         return InterfaceProxy.of(
                 StatefulRedisConnection.class,
                 (method, arguments) -> method.getName().equals("reactive")

@@ -8,6 +8,7 @@ import io.lettuce.core.codec.RedisCodec;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -17,13 +18,15 @@ import org.jspecify.annotations.Nullable;
 public final class ViewConnections {
 
     private final View<String, String> view;
+    private final BooleanSupplier hasReplicas;
     private final Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> sharedByCodec = new ConcurrentHashMap<>();
     private final Map<Duration, ViewConnections> byTimeout = new ConcurrentHashMap<>();
 
     private volatile @Nullable ViewConnections invalidating;
 
-    public ViewConnections(View<String, String> view) {
+    public ViewConnections(View<String, String> view, BooleanSupplier hasReplicas) {
         this.view = view;
+        this.hasReplicas = hasReplicas;
     }
 
     Duration timeout() {
@@ -35,14 +38,20 @@ public final class ViewConnections {
         ViewConnections existing = byTimeout.get(timeout);
         return existing != null
                 ? existing
-                : byTimeout.computeIfAbsent(timeout, any -> new ViewConnections(view.within(any)));
+                : byTimeout.computeIfAbsent(timeout, any -> new ViewConnections(view.within(any), hasReplicas));
     }
 
-    /** The same connections, for writes whose keys are deleted if a failover loses them. */
+    /**
+     * The same connections, for writes whose keys are deleted if a failover loses them. Without replicas nothing confirms a write, so even
+     * a clean restart would delete all these keys.
+     */
     public ViewConnections invalidating() {
+        if (!hasReplicas.getAsBoolean()) {
+            return this;
+        }
         ViewConnections existing = invalidating;
         if (existing == null) {
-            existing = new ViewConnections(view.repairing(RepairPolicy.INVALIDATE));
+            existing = new ViewConnections(view.repairing(RepairPolicy.INVALIDATE), hasReplicas);
             invalidating = existing;
         }
         return existing;
