@@ -1,12 +1,17 @@
 package dev.lockstep.spring;
 
+import static dev.lockstep.spring.Storefront.soon;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
 import java.time.Duration;
+import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.springframework.boot.actuate.health.Health;
 import org.springframework.boot.actuate.health.HealthIndicator;
 import org.springframework.boot.actuate.health.Status;
@@ -46,6 +51,31 @@ class HealthIT {
                         assertThat(down.getStatus()).isEqualTo(Status.DOWN);
                         assertThat(down.getDetails()).containsKey("server");
                     });
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"false, ok, UP", "true, fail, DOWN"})
+    void aClusterWithADeadShardIsUpWhileItsOtherShardsServe(boolean fullCoverage, String state, String status) {
+        try (LocalDeployment cluster = LocalRedis.cluster()
+                .shards(3)
+                .replicas(0)
+                .fullCoverage(fullCoverage)
+                .start()) {
+            Applications.runner(cluster).run(application -> {
+                HealthIndicator indicator = application.getBean(HealthIndicator.class);
+                assertThat(indicator.health().getStatus()).isEqualTo(Status.UP);
+                List<LocalServer> primaries = cluster.primaries();
+                primaries.get(0).kill();
+                for (LocalServer survivor : primaries.subList(1, 3)) {
+                    soon(
+                            "the survivors' verdict",
+                            () -> String.valueOf(survivor.command("CLUSTER", "INFO"))
+                                    .matches("(?s).*cluster_state:" + state + ".*cluster_slots_fail:[1-9].*"));
+                }
+                soon("trouble", () -> indicator.health().getDetails().containsKey("trouble"));
+                soon(status, () -> indicator.health().getStatus().getCode().equals(status));
+            });
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.internal.report;
 
+import dev.lockstep.client.Lockstep;
 import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.internal.EffectiveSettings;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
@@ -7,6 +8,8 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
+import io.lettuce.core.RedisException;
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -18,13 +21,15 @@ import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
 /**
- * The Redis health of an application. It is derived from the client's state without sending a command, and waits only for an initial
- * connection in progress. Only factories that do not use Lockstep are pinged.
+ * The Redis health of an application. It is derived from the client's state, so it does not wait for a failover. Only factories that do
+ * not use Lockstep are pinged.
  *
- * @param isUp whether all factories can send commands
+ * @param isUp whether all factories can send commands; to a cluster, at least for some of its slots
  * @param details the state of each shard, the guarantees that the endpoint cannot provide, and the {@link ConfigurationReport}
  */
 public record LockstepHealth(boolean isUp, Map<String, String> details) {
+
+    private static final Duration CLUSTER_INFO_TIMEOUT = Duration.ofSeconds(1);
 
     public static LockstepHealth of(ListableBeanFactory beans) {
         Map<String, RedisConnectionFactory> factories =
@@ -41,7 +46,7 @@ public record LockstepHealth(boolean isUp, Map<String, String> details) {
                 String unavailableReason = factory.lockstep().problem();
                 Topology topology = factory.lockstep().topology();
                 List<Shard> shards = topology.shards();
-                up &= unavailableReason == null;
+                up &= unavailableReason == null || isClusterStateOk(factory.lockstep());
                 shards.forEach(shard -> details.put(prefix + shard.name(), describe(shard)));
                 if (shards.isEmpty()) {
                     details.put(prefix + "primary", "not discovered yet");
@@ -70,6 +75,21 @@ public record LockstepHealth(boolean isUp, Map<String, String> details) {
                 .entries()
                 .forEach((subject, text) -> details.merge(subject, text, ConfigurationReport::join));
         return new LockstepHealth(up, details);
+    }
+
+    /** Like Spring Boot, counts a cluster as up while it reports so, since one dead shard would otherwise take all pods out of service. */
+    private static boolean isClusterStateOk(Lockstep lockstep) {
+        try {
+            return lockstep.isCluster()
+                    && !lockstep.isDown()
+                    && lockstep.primary()
+                            .within(CLUSTER_INFO_TIMEOUT)
+                            .sync()
+                            .clusterInfo()
+                            .contains("cluster_state:ok");
+        } catch (RedisException e) {
+            return false;
+        }
     }
 
     /** Why a factory that does not use Lockstep gets no reply; null if it gets one. */
