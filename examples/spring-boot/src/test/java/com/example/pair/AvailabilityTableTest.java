@@ -22,11 +22,11 @@ class AvailabilityTableTest {
     @Test
     void failedAndSlowRequestsTogetherMayExceedLettucesByOneSecondsRequests() {
         add(3, Variant.LETTUCE, RequestKind.READ, 2_000, null);
-        add(50, Variant.GUIDE, RequestKind.READ, 5, null);
-        assertThat(add(7, Variant.GUIDE, RequestKind.READ, 2_000, null).worseKinds())
+        add(50, Variant.DEFAULTS, RequestKind.READ, 5, null);
+        assertThat(add(7, Variant.DEFAULTS, RequestKind.READ, 2_000, null).worseKinds())
                 .isEmpty();
 
-        AvailabilityTable table = add(1, Variant.GUIDE, RequestKind.READ, 5, "500");
+        AvailabilityTable table = add(1, Variant.DEFAULTS, RequestKind.READ, 5, "500");
 
         assertThat(table.worseKinds()).containsExactly(RequestKind.READ);
         assertThat(table.markdown()).contains("| `GET` **(worse)** | 58 | 0 + 3 | 1 + 7 | 0 |");
@@ -34,10 +34,10 @@ class AvailabilityTableTest {
 
     @Test
     void anUnknownOutcomeIsShownApartOnlyForAWrite() {
-        add(9, Variant.GUIDE, RequestKind.READ_OWN_WRITE, 2_000, null);
-        add(8, Variant.GUIDE, RequestKind.RATE_LIMITER, 5, "500 OutcomeUnknownException");
+        add(9, Variant.DEFAULTS, RequestKind.READ_OWN_WRITE, 2_000, null);
+        add(8, Variant.DEFAULTS, RequestKind.RATE_LIMITER, 5, "500 OutcomeUnknownException");
 
-        AvailabilityTable table = add(7, Variant.GUIDE, RequestKind.READ, 5, "500 OutcomeUnknownException");
+        AvailabilityTable table = add(7, Variant.DEFAULTS, RequestKind.READ, 5, "500 OutcomeUnknownException");
 
         assertThat(table.worseKinds()).containsExactly(RequestKind.READ);
         assertThat(table.markdown())
@@ -48,10 +48,16 @@ class AvailabilityTableTest {
 
     @Test
     void onlyTheEvictionsOfFourSecondsMayBeSlow() {
-        assertThat(add(8, Variant.GUIDE, RequestKind.EVICTION, 2_000, null).worseKinds())
+        assertThat(add(8, Variant.DEFAULTS, RequestKind.EVICTION, 2_000, null).worseKinds())
                 .isEmpty();
-        assertThat(add(1, Variant.GUIDE, RequestKind.EVICTION, 2_000, null).worseKinds())
+        assertThat(add(1, Variant.DEFAULTS, RequestKind.EVICTION, 2_000, null).worseKinds())
                 .containsExactly(RequestKind.EVICTION);
+    }
+
+    @Test
+    void theApplicationWithADatabaseCacheIsJudgedToo() {
+        assertThat(add(5, Variant.DATABASE_CACHE, RequestKind.READ, 2_000, null).worseKinds())
+                .containsExactly(RequestKind.READ);
     }
 
     @Test
@@ -59,7 +65,7 @@ class AvailabilityTableTest {
         add(40, Variant.LETTUCE, RequestKind.NO_REDIS, 2_000, null);
         add(40, Variant.LETTUCE, RequestKind.READ, 2_000, null);
 
-        assertThat(add(5, Variant.GUIDE, RequestKind.READ, 2_000, null).worseKinds())
+        assertThat(add(5, Variant.DEFAULTS, RequestKind.READ, 2_000, null).worseKinds())
                 .containsExactly(RequestKind.READ);
         assertThat(new AvailabilityTable("Sentinel", Fault.REDIS_DOWN, responses).worseKinds())
                 .as("if no server could answer it")
