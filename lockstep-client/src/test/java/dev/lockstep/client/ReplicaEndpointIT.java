@@ -36,7 +36,7 @@ class ReplicaEndpointIT {
             assertThat(cache.problem()).isNull();
             assertThatThrownBy(() -> calls.set("price", "80")).isInstanceOf(RedisReadOnlyException.class);
             assertThatThrownBy(() -> calls.blpop(1, "jobs")).isInstanceOf(RedisReadOnlyException.class);
-            assertThat(calls.keys("*")).containsExactly("price");
+            assertThat(calls.scan().getKeys()).containsExactly("price");
             assertThat(log.containing("WARN", ":" + readers.port()))
                     .singleElement()
                     .asString()

@@ -186,6 +186,7 @@ class WaitingCallsIT {
         }
     }
 
+    @Tag(VirtualCallers.NOT_FOR_THEM)
     @Test
     void aFrozenPrimaryKeepsNoMoreThreadsThanAllowed() {
         try (LocalDeployment redis = LocalRedis.standalone().replicas(1).start();
@@ -265,6 +266,7 @@ class WaitingCallsIT {
         }
     }
 
+    @Tag(VirtualCallers.NOT_FOR_THEM)
     @Test
     void allShardsOfAClusterThatIsDownShareOneLimit() {
         try (LocalDeployment redis = LocalRedis.cluster().fullCoverage(true).start();
