@@ -35,7 +35,11 @@ public final class Applications {
 
     /** A Sentinel group whose replicas are 300 ms behind. */
     static LocalDeployment lateReplicas() {
-        LocalDeployment servers = LocalRedis.sentinel().links(true).start();
+        // On a busy machine, the sentinels would otherwise fail over and lose the late writes.
+        LocalDeployment servers = LocalRedis.sentinel()
+                .links(true)
+                .downAfter(Duration.ofMinutes(1))
+                .start();
         servers.replicas()
                 .forEach(replica -> servers.link(servers.primary(), replica).slow(Duration.ofMillis(300)));
         return servers;

@@ -7,7 +7,9 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.spring.internal.database.DatabaseCaches;
 import java.time.Duration;
+import java.util.concurrent.Callable;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
@@ -53,16 +55,22 @@ class CacheSettingsIT {
                         redis, Shop.databaseInMemory(), Shop.class, "lockstep.cache.prices.database=soon-equal")) {
             Cache cache = Shop.cache(shop, "prices");
             Shop.fill(cache, 1, () -> shop.getBean(Shop.Prices.class).of(1));
-            FutureTask<Integer> second = new FutureTask<>(() -> cache.get(2, () -> -1));
-
-            Integer first = cache.get(2, () -> {
-                new Thread(second).start();
-                await().during(Duration.ofSeconds(3)).until(() -> !second.isDone()); // past the default of 2 s
+            AtomicInteger loads = new AtomicInteger();
+            Callable<Integer> caller = () -> cache.get(2, () -> {
+                loads.incrementAndGet();
+                await().during(Duration.ofSeconds(3)).until(() -> loads.get() == 1); // past the default of 2 s
                 return 20;
             });
+            FutureTask<Integer> first = new FutureTask<>(caller);
+            FutureTask<Integer> second = new FutureTask<>(caller);
 
-            assertThat(first).isEqualTo(20);
+            new Thread(first).start();
+            await().atMost(Duration.ofMinutes(1)).until(() -> loads.get() == 1);
+            new Thread(second).start();
+
+            assertThat(first).succeedsWithin(Duration.ofMinutes(1)).isEqualTo(20);
             assertThat(second).succeedsWithin(Duration.ofMinutes(1)).isEqualTo(20);
+            assertThat(loads).hasValue(1);
         }
     }
 
