@@ -30,7 +30,7 @@ class LettuceRemovalsTest {
             RedisCredentialsProvider.supportsStreaming in topology.internal.config.Credentials
             RedisURI.getCredentialsProvider in topology.internal.config.Credentials
             RedisURI.setCredentialsProvider in topology.internal.config.Credentials
-            StatefulRedisConnection.reactive in spring.internal.session.ReactiveCalls
+            StatefulRedisConnection.reactive in spring.internal.connection.ViewConnections
             """;
 
     @Test

@@ -119,8 +119,8 @@ public final class CacheWrite {
         Object commands = InterfaceProxy.of(RedisReactiveCommands.class, (method, arguments) -> {
             byte[] lock = WriterLocks.keyOf(method, arguments);
             boolean invalidates = lock == null && write.invalidates(method, arguments);
-            Object reply =
-                    InterfaceProxy.invokeOn((invalidates ? invalidating : ordinary).reactive(), method, arguments);
+            Object reply = InterfaceProxy.invokeOn(
+                    ViewConnections.reactive(invalidates ? invalidating : ordinary), method, arguments);
             return lock != null && reply instanceof Mono<?> mono
                     ? mono.doOnError(failure -> WriterLocks.onFailure(failure, method, lock, connections))
                     : reply;

@@ -4,6 +4,7 @@ import dev.lockstep.client.Exclusive;
 import dev.lockstep.client.RepairPolicy;
 import dev.lockstep.client.View;
 import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.api.reactive.RedisReactiveCommands;
 import io.lettuce.core.codec.RedisCodec;
 import java.time.Duration;
 import java.util.Map;
@@ -98,5 +99,10 @@ public final class ViewConnections {
                             + " slot, so give them a common hash tag such as {user1}",
                     e);
         }
+    }
+
+    /** The only call of this method, which newer releases of Lettuce deprecate. */
+    public static <K, V> RedisReactiveCommands<K, V> reactive(StatefulRedisConnection<K, V> connection) {
+        return connection.reactive();
     }
 }

@@ -6,6 +6,7 @@ import dev.lockstep.spring.internal.connection.ExceptionTranslation;
 import dev.lockstep.spring.internal.connection.InterfaceProxy;
 import dev.lockstep.spring.internal.connection.ReactiveCrossSlotFallback;
 import dev.lockstep.spring.internal.connection.StreamCallbacks;
+import dev.lockstep.spring.internal.connection.ViewConnections;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import io.lettuce.core.XReadArgs.StreamOffset;
@@ -62,7 +63,7 @@ public record ReactiveCalls(
             return Flux.deferContextual(context -> call(context, method, arguments))
                     .onErrorResume(failure -> recover(failure, method, arguments));
         }
-        return InterfaceProxy.invokeOn(connections.apply(null).reactive(), method, arguments);
+        return InterfaceProxy.invokeOn(ViewConnections.reactive(connections.apply(null)), method, arguments);
     }
 
     private Publisher<?> call(ContextView context, Method method, @Nullable Object @Nullable [] arguments) {
@@ -71,7 +72,7 @@ public record ReactiveCalls(
         Publisher<?> reply;
         try {
             var command = (Publisher<?>)
-                    InterfaceProxy.invokeOn(connections.apply(request).reactive(), method, arguments);
+                    InterfaceProxy.invokeOn(ViewConnections.reactive(connections.apply(request)), method, arguments);
             reply = StreamCallbacks.handles(method.getName())
                     ? streamCallbacks.publishOn(command, Objects.hashCode(firstKey(arguments)))
                     : CallbackThreads.publishOn(command, callbackThread(arguments));
