@@ -14,17 +14,21 @@ import org.springframework.boot.ApplicationRunner;
 import org.springframework.data.redis.connection.stream.Consumer;
 import org.springframework.data.redis.connection.stream.ReadOffset;
 import org.springframework.data.redis.connection.stream.StreamOffset;
+import org.springframework.data.redis.core.ListOperations.MoveFrom;
+import org.springframework.data.redis.core.ListOperations.MoveTo;
 import org.springframework.data.redis.core.StringRedisTemplate;
 import org.springframework.data.redis.stream.StreamMessageListenerContainer;
 import org.springframework.data.redis.stream.StreamMessageListenerContainer.StreamReadRequest;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RestController;
 
-/** Hands orders to a stream listener, and mails to a BLPOP worker. A request ends when its consumer has got the message. */
+/** Hands orders to a stream listener, and mails to a BLMOVE worker. A request ends when its consumer has got the message. */
 @RestController
 class OrderController implements ApplicationRunner {
 
-    private static final Duration POLL_TIMEOUT = Duration.ofSeconds(1);
+    /** Shorter than a command timeout of 500 ms, which with Lettuce also ends a blocking command. */
+    private static final Duration POLL_TIMEOUT = Duration.ofMillis(250);
+
     private static final long RETRY_NANOS = 100_000_000;
     private static final long DELIVERY_TIMEOUT_SECONDS = 10;
 
@@ -63,7 +67,9 @@ class OrderController implements ApplicationRunner {
     private void sendMails() {
         while (true) {
             try {
-                delivered(redis.opsForList().leftPop(queue, POLL_TIMEOUT));
+                // Spring Data would round the timeout of BLPOP up to a second.
+                delivered(redis.opsForList()
+                        .move(MoveFrom.fromHead(queue), MoveTo.toTail(queue + ":sent"), POLL_TIMEOUT));
             } catch (RuntimeException e) {
                 LockSupport.parkNanos(RETRY_NANOS);
             }

@@ -11,7 +11,7 @@ enum RequestKind {
     SESSION("Spring Session", "PUT", "/cart/note?text=#", 2),
     RATE_LIMITER("Lua rate limiter", "POST", "/quota?item=#", 2),
     STREAM("Stream listener", "POST", "/orders", 2),
-    QUEUE("`BLPOP` worker", "POST", "/mails", 2),
+    QUEUE("Queue worker", "POST", "/mails", 2),
     TRANSACTION("Transaction", "POST", "/reservations?item=#", 2),
     EVICTION("`@CacheEvict` in a transaction", "PUT", "/prices/%7B#%7D", 2),
     DATABASE_EVICTION("`@CacheEvict` in a transaction, database cache", "PUT", "/shelves/%7B#%7D", 1),
