@@ -3,6 +3,7 @@ package dev.lockstep.client;
 import dev.lockstep.client.internal.history.SessionFloors;
 import dev.lockstep.client.internal.runtime.Counters;
 import dev.lockstep.client.internal.runtime.Events;
+import dev.lockstep.topology.Position;
 import dev.lockstep.topology.internal.Durations;
 import java.util.ArrayList;
 import java.util.List;
@@ -100,18 +101,31 @@ final class EventPublisher implements Events {
      * @param session null for the views without an explicit session
      */
     SessionFloors.RollbackListener rollbackListenerFor(@Nullable Session session) {
-        return (shard, seen, replicationId) -> {
-            counters.rollbacks.increment();
-            Rollback rollback = new Rollback(shard, session, seen, replicationId);
-            log.debug(
-                    "Shard {}: possible rollback. The new primary (replication ID {}) may have lost {}, which {} had"
-                            + " already seen",
-                    shard,
-                    replicationId,
-                    seen == null ? "the latest writes" : "writes up to offset " + seen.offset(),
-                    session == null ? "this client" : "a session");
-            notifyListeners(listener -> listener.onRollback(rollback));
+        return new SessionFloors.RollbackListener() {
+            @Override
+            public void onRollback(String shard, @Nullable Position seen, String replicationId) {
+                counters.rollbacks.increment();
+                publish(new Rollback(shard, session, seen, replicationId));
+            }
+
+            /** Not counted, or anyone could raise an alert with a forged token. */
+            @Override
+            public void onUnknownHistory(String shard, Position seen, String replicationId) {
+                publish(new Rollback(shard, session, seen, replicationId));
+            }
         };
+    }
+
+    private void publish(Rollback rollback) {
+        Position seen = rollback.seen();
+        log.debug(
+                "Shard {}: possible rollback. The new primary (replication ID {}) may have lost {}, which {} had"
+                        + " already seen",
+                rollback.shard(),
+                rollback.replicationId(),
+                seen == null ? "the latest writes" : "writes up to offset " + seen.offset(),
+                rollback.session() == null ? "this client" : "a session");
+        notifyListeners(listener -> listener.onRollback(rollback));
     }
 
     @Override

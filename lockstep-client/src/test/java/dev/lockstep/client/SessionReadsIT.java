@@ -203,7 +203,7 @@ class SessionReadsIT {
             await(forged).atMost(Duration.ofSeconds(20)).until(() -> primaryReads(session, 1) == 0);
             assertThat(primaryReads(session, 20)).as(forged).isZero();
         }
-        assertThat(rollbacks).isEmpty();
+        assertThat(rollbacks).as("a listener cannot tell them from true ones").isNotEmpty();
         assertThat(cache.stats().rollbacks()).isZero();
     }
 

@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.stream.LongStream;
 
 /**
  * Judges each execution of a write, each result of a read, and each failure by docs/reference/conditions.md, whose numbers its messages use. It
@@ -251,7 +252,11 @@ final class Promises {
         }
     }
 
-    private static boolean hasReconnectedToItsServer(Operation call) {
+    private boolean hasReconnectedToItsServer(Operation call) {
+        if (servers.endpoint != null && servers.endpoint.kind == Endpoint.Kind.PROXY) {
+            // A proxy shows one run ID, and may have passed the call to any server.
+            return LongStream.of(call.caller.client.roundTripFrom).anyMatch(sentAt -> sentAt > call.lastWrite.sentAt);
+        }
         Server server = call.lastWrite.socket().server;
         return server != null && call.caller.client.roundTripFrom[server.number] > call.lastWrite.sentAt;
     }

@@ -269,11 +269,19 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         notifyRollback(null, lineage == null ? "" : lineage.replicationId());
     }
 
-    /** Reports a rollback under this shard's name. With {@code OnRollback.FAIL}, the session's next read of any shard fails. */
-    public void reportRollbackOfUnknownShard() {
+    /**
+     * Reports the loss of a token's position under this shard's name. With {@code OnRollback.FAIL}, the session's next read of any shard
+     * fails.
+     */
+    public void reportRollbackOfUnknownShard(Position seen, boolean historyKnown) {
         Lineage lineage = shard.lineage();
+        String replicationId = lineage == null ? "" : lineage.replicationId();
         owner.flagUnknownShardRollback();
-        owner.listener.onRollback(shard.name(), null, lineage == null ? "" : lineage.replicationId());
+        if (historyKnown) {
+            owner.listener.onRollback(shard.name(), seen, replicationId);
+        } else {
+            owner.listener.onUnknownHistory(shard.name(), seen, replicationId);
+        }
     }
 
     /** Makes the next read with {@code OnRollback.FAIL} fail, without a report to the listeners. */
@@ -395,7 +403,8 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
             Position seen = primaryLost && mark != null ? mark.position() : cell.replicaPosition();
             if (!primaryLost && seen != null && seen.equals(unknownTokenPosition) && !shard.knowsHistoryOf(seen)) {
                 // Forged, or from a primary that this client has not seen yet. That shows no loss, but rules none out.
-                flagRollback();
+                rolledBack = true;
+                owner.listener.onUnknownHistory(shard.name(), seen, lineage.replicationId());
             } else {
                 notifyRollback(seen, lineage.replicationId());
             }

@@ -24,6 +24,11 @@ public final class SessionFloors {
          * @param replicationId the current primary's replication ID
          */
         void onRollback(String shard, @Nullable Position seen, String replicationId);
+
+        /** A token names a history that the client has never seen. Its data may be lost, or the token may be forged. */
+        default void onUnknownHistory(String shard, Position seen, String replicationId) {
+            onRollback(shard, seen, replicationId);
+        }
     }
 
     /** The session's unanswered writes by thread. A read must not overtake a write of its own thread. */

@@ -221,7 +221,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         // The position may come from a primary that this client does not know yet.
         boolean isUnknown = verified != null && verified.fate(position) == Fate.UNKNOWN;
         floor.raiseToToken(position);
-        // rebase() reports a rollback if the current primary lacks the position, and its history is known.
+        // rebase() reports a rollback if the current primary lacks the position.
         floor.rebase();
         if (isUnknown && shard.primary.openAddress() != null) {
             shard.history.unknownHistories.add(position, core.nowNanos());
@@ -241,7 +241,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
 
     /**
      * Raises the floor of the shard that contains a position with an unmatched label, since a later failover there may still lose it.
-     * Reports a rollback if no shard contains it, unless its history is unknown: anyone can forge such a token.
+     * Reports a rollback if no shard contains it.
      */
     private void importUnmatched(Position position, List<ShardRoute> shards) {
         ShardRoute rollbackShard = null;
@@ -255,10 +255,9 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         }
         if (rollbackShard != null) {
             floors.forShard(rollbackShard.history).reportRollback();
-        } else if (shards.stream().anyMatch(shard -> shard.history.knowsHistoryOf(position))) {
-            floors.forShard(shards.get(0).history).reportRollbackOfUnknownShard();
         } else {
-            floors.flagUnknownShardRollback();
+            boolean known = shards.stream().anyMatch(shard -> shard.history.knowsHistoryOf(position));
+            floors.forShard(shards.get(0).history).reportRollbackOfUnknownShard(position, known);
         }
     }
 }
