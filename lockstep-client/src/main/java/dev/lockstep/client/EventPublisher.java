@@ -108,7 +108,7 @@ final class EventPublisher implements Events {
                 publish(new Rollback(shard, session, seen, replicationId));
             }
 
-            /** Not counted, or anyone could raise an alert with a forged token. */
+            // Not counted, or anyone could raise an alert with a forged token.
             @Override
             public void onUnknownHistory(String shard, Position seen, String replicationId) {
                 publish(new Rollback(shard, session, seen, replicationId));
