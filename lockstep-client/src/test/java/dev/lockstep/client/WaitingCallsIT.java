@@ -10,6 +10,7 @@ import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.XReadArgs;
 import io.lettuce.core.cluster.SlotHash;
@@ -117,6 +118,31 @@ class WaitingCallsIT {
             await().atMost(BOUND).until(() -> cache.problem() != null);
             assertThatThrownBy(() -> cache.primary().sync().incr("n")).hasMessageContaining("timeout of 1 s");
             assertThatThrownBy(() -> cache.exclusive("n")).hasMessageContaining("timeout of 1 s");
+        }
+    }
+
+    @Test
+    void aShortTimeoutOutlastsABriefLossOfTheReplicas() {
+        try (LocalDeployment redis =
+                        LocalRedis.sentinel().downAfter(Duration.ofSeconds(5)).start();
+                Lockstep cache = Lockstep.builder(redis.uri())
+                        .timeoutWithoutFailover(Duration.ofMillis(100))
+                        .connect()) {
+            List<LocalServer> replicas = redis.replicas();
+            redis.primary().kill();
+            await().atMost(BOUND).until(() -> cache.problem() != null);
+            assertThat(cache.isDown()).isFalse();
+            var waiting = cache.primary().async().incr("n").toCompletableFuture();
+
+            replicas.forEach(LocalServer::pause);
+            await().atMost(BOUND)
+                    .during(Duration.ofMillis(400))
+                    .until(() -> cache.topology().shards().get(0).nodes().noneMatch(Node::reachable));
+            boolean wasDown = cache.isDown();
+            replicas.forEach(LocalServer::resume);
+
+            assertThat(waiting.join()).isEqualTo(1);
+            assertThat(wasDown).isFalse();
         }
     }
 

@@ -46,7 +46,7 @@ public final class FailoverWaitLimit implements DeadlineSweeper.Limiter {
                             "to Redis", "no primary was found" + routes.environment.discoveryErrorSuffix()));
             return true;
         }
-        if (limitNanos < timeout.nanos() && Readiness.isFailoverPossible(routes)) {
+        if (limitNanos < timeout.nanos() && routes.failover.isPossible()) {
             possibleAtNanos = nowNanos;
         }
         // Calls that have waited for a promotion get their whole timeout on the new primary.

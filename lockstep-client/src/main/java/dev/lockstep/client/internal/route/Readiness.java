@@ -4,12 +4,9 @@ import dev.lockstep.client.internal.runtime.TopologySource;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
-import dev.lockstep.topology.SentinelView;
-import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyException;
-import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -40,32 +37,7 @@ public final class Readiness {
         }
         return routes.shards().stream().allMatch(shard -> shard.primary.openAddress() == null)
                 && causes.noneMatch(MAY_ANSWER::contains)
-                && !isFailoverPossible(routes);
-    }
-
-    /** Whether sentinels or the cluster can promote a replica, or the client is about to use a new primary. */
-    static boolean isFailoverPossible(RoutingTable routes) {
-        TopologySource topology = routes.environment.topology();
-        List<Shard> shards = topology.latestObserved().shards().stream()
-                .filter(shard -> !routes.isCluster() || !shard.slots().isEmpty())
-                .toList();
-        // One sentinel is enough, since the client may reach fewer of them than they do of each other.
-        boolean canElect = routes.isCluster()
-                ? 2 * shards.stream().filter(Readiness::hasPrimary).count() > shards.size()
-                : topology.sentinels().stream().anyMatch(SentinelView::reachable);
-        return canElect
-                && topology.isolatedPrimary() == null
-                && shards.stream().allMatch(shard -> hasPrimary(shard) || hasCandidate(shard))
-                && (shards.stream().anyMatch(Readiness::hasCandidate) || isConnecting(routes));
-    }
-
-    private static boolean hasPrimary(Shard shard) {
-        Node primary = shard.primary();
-        return primary != null && primary.reachable();
-    }
-
-    private static boolean hasCandidate(Shard shard) {
-        return shard.replicas().stream().anyMatch(replica -> replica.reachable() && replica.promotable());
+                && !routes.failover.isPossible();
     }
 
     /** Whether a primary is reachable for the topology watcher, but not yet connected for calls. */

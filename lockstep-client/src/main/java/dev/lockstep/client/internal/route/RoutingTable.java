@@ -52,6 +52,7 @@ public final class RoutingTable {
             shard -> CompletableFuture.completedFuture(null);
 
     final Environment environment;
+    final FailoverCheck failover;
 
     private final RouteContext context;
     /** Takes the calls that were made without a slot, even if they arrive after the swap. */
@@ -71,6 +72,7 @@ public final class RoutingTable {
             ReplicaPreference replicaPreference,
             Consumer<Call> dispatchInCluster) {
         this.environment = environment;
+        this.failover = new FailoverCheck(this);
         this.context = new RouteContext(
                 environment,
                 limits,
