@@ -43,8 +43,8 @@ final class Operation {
 
     boolean onWire;
 
-    /** Its latest attempt. */
-    Socket.Request lastWrite;
+    /** Its attempts that have had no reply, oldest first. */
+    final List<Socket.Request> unanswered = new ArrayList<>(1);
 
     /** Whether a cluster that was down has refused it, or a proxy that had no primary for it. */
     boolean metOutage;

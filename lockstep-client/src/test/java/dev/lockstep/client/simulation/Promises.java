@@ -253,12 +253,16 @@ final class Promises {
     }
 
     private boolean hasReconnectedToItsServer(Operation call) {
+        if (call.unanswered.isEmpty()) {
+            return false;
+        }
+        Socket.Request last = call.unanswered.get(call.unanswered.size() - 1);
         if (servers.endpoint != null && servers.endpoint.kind == Endpoint.Kind.PROXY) {
             // A proxy shows one run ID, and may have passed the call to any server.
-            return LongStream.of(call.caller.client.roundTripFrom).anyMatch(sentAt -> sentAt > call.lastWrite.sentAt);
+            return LongStream.of(call.caller.client.roundTripFrom).anyMatch(sentAt -> sentAt > last.sentAt);
         }
-        Server server = call.lastWrite.socket().server;
-        return server != null && call.caller.client.roundTripFrom[server.number] > call.lastWrite.sentAt;
+        Server server = last.socket().server;
+        return server != null && call.caller.client.roundTripFrom[server.number] > last.sentAt;
     }
 
     private static boolean isRollback(Throwable failure) {

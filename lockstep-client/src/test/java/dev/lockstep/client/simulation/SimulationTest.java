@@ -127,6 +127,12 @@ class SimulationTest {
         keepsEveryPromise(73478, Draw.of(16, ""));
     }
 
+    /** The successor refuses the repeated SET, and a second failover leads back to the server that left it unanswered. */
+    @Test
+    void anUnansweredSetMayFailOnItsFormerServer() {
+        keepsEveryPromise(141317734, Draw.of(20, ""));
+    }
+
     /** The later call is on the wire before the client can have read the ASK. */
     @Test
     void aCallMayOvertakeOneThatGotAskIfTheSlotReturnsMeanwhile() {

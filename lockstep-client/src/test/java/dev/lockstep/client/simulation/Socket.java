@@ -195,7 +195,7 @@ final class Socket implements Connection {
         for (RedisCommand<?, ?, ?> command : commands) {
             Request request = new Request(command, Resp.words(command), client.operationOf(command));
             if (request.operation != null) {
-                request.operation.lastWrite = request;
+                request.operation.unanswered.add(request);
             }
             unanswered.add(command);
             if (!dropped && !closedAtServer) {
@@ -374,6 +374,7 @@ final class Socket implements Connection {
                 unanswered.poll();
                 client.answered(this, request);
                 if (request.operation != null) {
+                    request.operation.unanswered.remove(request);
                     request.operation.answered(request);
                 }
                 Resp.complete(request.command, request.reply);
