@@ -101,18 +101,11 @@ final class EventPublisher implements Events {
      * @param session null for the views without an explicit session
      */
     SessionFloors.RollbackListener rollbackListenerFor(@Nullable Session session) {
-        return new SessionFloors.RollbackListener() {
-            @Override
-            public void onRollback(String shard, @Nullable Position seen, String replicationId) {
+        return (shard, seen, replicationId, historyKnown) -> {
+            if (historyKnown) { // or anyone could raise an alert with a forged token
                 counters.rollbacks.increment();
-                publish(new Rollback(shard, session, seen, replicationId));
             }
-
-            // Not counted, or anyone could raise an alert with a forged token.
-            @Override
-            public void onUnknownHistory(String shard, Position seen, String replicationId) {
-                publish(new Rollback(shard, session, seen, replicationId));
-            }
+            publish(new Rollback(shard, session, seen, replicationId));
         };
     }
 

@@ -266,7 +266,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         if (lineage != null) {
             raise(KeyBuckets.ALL, lineage.start());
         }
-        notifyRollback(null, lineage == null ? "" : lineage.replicationId());
+        notifyRollback(null, lineage == null ? "" : lineage.replicationId(), true);
     }
 
     /**
@@ -275,13 +275,8 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
      */
     public void reportRollbackOfUnknownShard(Position seen, boolean historyKnown) {
         Lineage lineage = shard.lineage();
-        String replicationId = lineage == null ? "" : lineage.replicationId();
         owner.flagUnknownShardRollback();
-        if (historyKnown) {
-            owner.listener.onRollback(shard.name(), seen, replicationId);
-        } else {
-            owner.listener.onUnknownHistory(shard.name(), seen, replicationId);
-        }
+        owner.listener.onRollback(shard.name(), seen, lineage == null ? "" : lineage.replicationId(), historyKnown);
     }
 
     /** Makes the next read with {@code OnRollback.FAIL} fail, without a report to the listeners. */
@@ -289,9 +284,9 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         rolledBack = true;
     }
 
-    private void notifyRollback(@Nullable Position seen, String replicationId) {
+    private void notifyRollback(@Nullable Position seen, String replicationId, boolean historyKnown) {
         rolledBack = true;
-        owner.listener.onRollback(shard.name(), seen, replicationId);
+        owner.listener.onRollback(shard.name(), seen, replicationId, historyKnown);
     }
 
     /** A mark whose position must be known before a replica may answer a read of the keys; null if there is none. */
@@ -401,13 +396,10 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
         Cell rebased = new Cell(primaryLost ? null : mark, floor);
         if (lineage.equals(shard.lineage()) && cells.compareAndSet(bucket, cell, rebased)) {
             Position seen = primaryLost && mark != null ? mark.position() : cell.replicaPosition();
-            if (!primaryLost && seen != null && seen.equals(unknownTokenPosition) && !shard.knowsHistoryOf(seen)) {
-                // Forged, or from a primary that this client has not seen yet. That shows no loss, but rules none out.
-                rolledBack = true;
-                owner.listener.onUnknownHistory(shard.name(), seen, lineage.replicationId());
-            } else {
-                notifyRollback(seen, lineage.replicationId());
-            }
+            // Forged, or from a primary that this client has not seen yet. That shows no loss, but rules none out.
+            boolean historyUnknown =
+                    !primaryLost && seen != null && seen.equals(unknownTokenPosition) && !shard.knowsHistoryOf(seen);
+            notifyRollback(seen, lineage.replicationId(), !historyUnknown);
         }
         return rebase(bucket);
     }

@@ -22,13 +22,9 @@ public final class SessionFloors {
         /**
          * @param seen the lost position; null if it never became known
          * @param replicationId the current primary's replication ID
+         * @param historyKnown false if a token names a history that the client has never seen, so it may also be forged
          */
-        void onRollback(String shard, @Nullable Position seen, String replicationId);
-
-        /** A token names a history that the client has never seen. Its data may be lost, or the token may be forged. */
-        default void onUnknownHistory(String shard, Position seen, String replicationId) {
-            onRollback(shard, seen, replicationId);
-        }
+        void onRollback(String shard, @Nullable Position seen, String replicationId, boolean historyKnown);
     }
 
     /** The session's unanswered writes by thread. A read must not overtake a write of its own thread. */

@@ -34,7 +34,7 @@ public final class Calls {
                 DurabilityRequirement.NONE,
                 RepairPolicy.REPORT,
                 OnRollback.REPORT,
-                SessionFloors.shared((shard, seen, replicationId) -> {}));
+                SessionFloors.shared((shard, seen, replicationId, known) -> {}));
     }
 
     /** @param line a command as redis-cli takes it */

@@ -61,7 +61,7 @@ class DeadlineSweeperTest {
 
     private Call add(CommandType type) {
         var command = new AsyncCommand<>(new Command<>(type, new StatusOutput<>(UTF8)));
-        SessionFloors floors = SessionFloors.shared((shard, seen, replicationId) -> {});
+        SessionFloors floors = SessionFloors.shared((shard, seen, replicationId, known) -> {});
         CallPolicy policy = new CallPolicy(
                 Freshness.PRIMARY,
                 false,

@@ -95,7 +95,7 @@ class GroupCommitSequenceTest {
         private final boolean credulous;
         private final HistoryGraph graph = new HistoryGraph();
         private final ShardHistory shard = new ShardHistory("shard", graph);
-        private final SessionFloors floors = SessionFloors.shared((name, seen, valid) -> {});
+        private final SessionFloors floors = SessionFloors.shared((name, seen, replicationId, known) -> {});
         private final GroupCommit commit = new GroupCommit(shard, this::copies, new Counters());
         private final List<Replica> replicas = new ArrayList<>();
         private final List<Written> open = new ArrayList<>();

@@ -101,7 +101,7 @@ public final class ViewConnections {
         }
     }
 
-    /** The only call of this method, which newer releases of Lettuce deprecate. */
+    /** The only caller of Lettuce's {@code reactive()}, which its newer releases deprecate. */
     public static <K, V> RedisReactiveCommands<K, V> reactive(StatefulRedisConnection<K, V> connection) {
         return connection.reactive();
     }
