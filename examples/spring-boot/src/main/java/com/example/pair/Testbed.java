@@ -1,6 +1,7 @@
 package com.example.pair;
 
 import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalServer;
 import dev.lockstep.localdatabase.LocalDatabase;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -10,6 +11,7 @@ import java.util.Locale;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
+import java.util.regex.Pattern;
 import org.springframework.jdbc.core.simple.JdbcClient;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 
@@ -18,6 +20,7 @@ final class Testbed implements AutoCloseable {
 
     private static final Duration WARM_UP_ROUND = Duration.ofSeconds(4);
     private static final int MAX_WARM_UP_ROUNDS = 10;
+    private static final Pattern IN_TRANSACTION = Pattern.compile("(?m)^id=(\\d+) .* flags=\\w*x");
 
     private final Topology topology;
     private final LocalDatabase postgres;
@@ -67,7 +70,16 @@ final class Testbed implements AutoCloseable {
                 throw new IllegalStateException(
                         "Requests fail or are slow without any fault; is the machine idle? For example: " + bad.get(0));
             }
+            redis.primaries().forEach(Testbed::closeAbandonedTransactions);
         }
+    }
+
+    /** If a MULTI times out, Lettuce's pool keeps the connection, and Redis rejects each later MULTI on it as nested. */
+    private static void closeAbandonedTransactions(LocalServer server) {
+        IN_TRANSACTION
+                .matcher(String.valueOf(server.command("CLIENT", "LIST")))
+                .results()
+                .forEach(client -> server.command("CLIENT", "KILL", "ID", client.group(1)));
     }
 
     /** Sends all applications the same requests while the action runs. The rate is fixed, however long they take to answer. */
