@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.client.Lockstep;
+import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.internal.log.LogLines;
 import java.lang.reflect.Proxy;
@@ -21,8 +22,8 @@ final class Pod implements AutoCloseable {
     static final CacheSpec<Integer> NUMBERS = CacheSpec.json(Integer.class);
 
     private final Deque<AutoCloseable> open = new ArrayDeque<>();
-    final Lockstep redis =
-            add(Lockstep.connect(add(LocalRedis.standalone().start()).uri()));
+    final LocalDeployment servers = add(LocalRedis.standalone().start());
+    final Lockstep redis = add(Lockstep.connect(servers.uri()));
     /** Of all tests that run meanwhile: look for the name of a cache. */
     final LogLines log = add(new LogLines(CachedDatabase.class.getName()));
 

@@ -104,6 +104,32 @@ class WritersIT {
         Pod.awaitHit(prices, 3, 30); // the next transaction of this connection is small again
     }
 
+    /** The statement stands for any pause of the writer, such as a garbage collection. */
+    @Test
+    void aWriterThatStallsLongerThanTheRedisTimeoutLeavesOtherValuesCached() throws Exception {
+        var prices = pod.prices(database, "prices");
+        Pod.awaitHit(prices, 2, 20);
+        Connection writer = pod.transaction(database);
+        ReadThroughIT.setPrice(writer, 1, 11);
+        AtomicBoolean stalled = new AtomicBoolean();
+        Connection stalling = (Connection) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {Connection.class}, (proxy, method, arguments) -> {
+                    if (method.getName().endsWith("Statement") && !stalled.getAndSet(true)) {
+                        Thread.sleep(1500);
+                        pod.servers.primary().command("CLIENT", "PAUSE", "100"); // the latency of a distant server
+                    }
+                    return method.invoke(writer, arguments);
+                });
+
+        prices.changing(stalling, 1);
+        writer.commit();
+
+        assertThat(stalled).isTrue();
+        database.run("update product set price = 21 where id = 2"); // unreported, so only a load would see it
+        Pod.awaitHit(prices, 2, 20);
+        Pod.awaitHit(prices, 1, 11);
+    }
+
     /** A writer holds the gate's row if it had to read it while the cache's connection was missing. */
     @Test
     void writersGoOnWhileTheGateWaitsForOneOfThem() throws Exception {

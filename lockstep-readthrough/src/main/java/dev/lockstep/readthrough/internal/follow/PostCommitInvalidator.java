@@ -5,12 +5,10 @@ import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.protocol.InvalidationState;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
-import dev.lockstep.readthrough.internal.write.Invalidator;
+import dev.lockstep.readthrough.internal.write.Deletions;
 import java.sql.SQLException;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
@@ -27,8 +25,6 @@ final class PostCommitInvalidator {
 
     /** A batch of this size keeps a server busy for about a millisecond. */
     private static final int BATCH_SIZE = 2_000;
-
-    private static final long RETRY_DELAY_MILLIS = 5;
 
     private final DatabaseGate gate;
     private final RedisEntries entries;
@@ -63,24 +59,16 @@ final class PostCommitInvalidator {
     }
 
     private void deleteBatch(Map<Integer, List<String>> keysBySlot) throws SQLException, InterruptedException {
-        long deadlineNanos = nanoClock.getAsLong() + redisTimeoutNanos;
+        Deletions deletions = new Deletions(keysBySlot, gate, entries, nanoClock, redisTimeoutNanos);
         // Skip the LOCK step.
         InvalidationState state = InvalidationState.start(keysBySlot.keySet()).advance();
         while (state.nextStep() != InvalidationState.Step.WAIT) {
             if (state.nextStep() == InvalidationState.Step.CLOSE_SLOTS) {
                 state = state.afterCloseSlots(gate.closeSlots(state.pendingSlots()));
-            } else {
-                Map<Integer, CompletionStage<String>> pendingDeletes =
-                        Invalidator.sendDeletes(state, keysBySlot, gate, entries);
-                GateSnapshot snapshot = gate.readFresh();
-                Map<Integer, String> replicationIdBySlot = new HashMap<>();
-                pendingDeletes.forEach((slot, reply) -> replicationIdBySlot.put(
-                        slot, reply.toCompletableFuture().join()));
-                state = state.afterDelete(replicationIdBySlot, snapshot, nanoClock.getAsLong() - deadlineNanos < 0);
-            }
-            if (state.nextStep() != InvalidationState.Step.WAIT) {
                 gate.pollFaster();
-                Thread.sleep(RETRY_DELAY_MILLIS);
+            } else {
+                deletions.send(state);
+                state = deletions.await(state, gate.readFresh());
             }
         }
         // Other processes cache the gate for VALIDITY_NANOS. Wait until the slots' current gate entries (their epochs)

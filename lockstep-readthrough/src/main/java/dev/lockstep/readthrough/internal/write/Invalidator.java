@@ -7,7 +7,6 @@ import static java.util.stream.Collectors.toList;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
-import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.protocol.InvalidationState;
 import dev.lockstep.readthrough.internal.protocol.NearLease;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
@@ -17,14 +16,10 @@ import dev.lockstep.readthrough.internal.redis.RedisKey;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,8 +41,6 @@ import org.slf4j.LoggerFactory;
 public final class Invalidator {
 
     private static final Logger log = LoggerFactory.getLogger(Invalidator.class);
-
-    private static final long RETRY_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
     private final WriterTransactions transactions;
     private final DatabaseGate gate;
@@ -105,7 +98,7 @@ public final class Invalidator {
                 keysByNamespaceLock.values().stream().flatMap(List::stream).toList();
         Map<Integer, List<String>> keysBySlot =
                 redisKeys.stream().collect(groupingBy(RedisKey::slot, mapping(RedisKey::key, toList())));
-        long deadlineNanos = nanoClock.getAsLong() + redisTimeoutNanos;
+        Deletions deletions = new Deletions(keysBySlot, gate, entries, nanoClock, redisTimeoutNanos);
         // Readers briefly cache generation tokens, the Redis values whose deletion clears a namespace. This is 0
         // unless one is deleted.
         long generationWaitNanos = RecentGenerations.writerWaitNanos(redisKeys);
@@ -120,21 +113,10 @@ public final class Invalidator {
                     state = state.advance();
                 }
                 case DELETE -> {
-                    Map<Integer, CompletionStage<String>> pendingDeletes =
-                            sendDeletes(state, keysBySlot, gate, entries);
+                    deletions.send(state);
                     GateSnapshot snapshot = transaction == null ? gate.readFresh() : transactions.readGate(transaction);
                     leaseNanos = Math.max(leaseNanos, maxLeaseNanos(snapshot, leaseIds));
-                    // The last argument says whether unconfirmed deletions may be retried. If not, their slots are
-                    // closed.
-                    state = state.afterDelete(
-                            awaitDeletes(pendingDeletes, deadlineNanos),
-                            snapshot,
-                            nanoClock.getAsLong() - deadlineNanos < 0);
-                    if (state.nextStep() == InvalidationState.Step.DELETE) {
-                        // A failover may be under way, so have the gate record the new replication ID sooner.
-                        gate.pollFaster();
-                        TimeUnit.NANOSECONDS.sleep(RETRY_DELAY_NANOS);
-                    }
+                    state = deletions.await(state, snapshot);
                 }
                 case CLOSE_SLOTS -> {
                     state = state.afterCloseSlots(gate.closeSlots(state.pendingSlots()));
@@ -222,53 +204,5 @@ public final class Invalidator {
 
     public boolean hasSameDatabase(Invalidator other) {
         return gate == other.gate;
-    }
-
-    /** Sends one DEL per open slot, each yielding its server's replication ID. Does not wait, so that the gate can be read meanwhile. */
-    public static Map<Integer, CompletionStage<String>> sendDeletes(
-            InvalidationState state, Map<Integer, List<String>> keysBySlot, DatabaseGate gate, RedisEntries entries) {
-        Map<Integer, CompletionStage<String>> pendingDeletes = new HashMap<>();
-        GateState gateState = gate.lastKnownState();
-        for (int slot : state.pendingSlots()) {
-            List<String> keys = keysBySlot.get(slot);
-            GateState.SlotEpoch epoch = gateState.epochAt(slot);
-            if (keys != null && !epoch.isClosed()) {
-                pendingDeletes.put(slot, entries.delete(keys).thenApply(replicationId -> {
-                    // If the database is away too, the slot cannot be closed, and Redis may come back with the value.
-                    if (!epoch.hasReplicationId(replicationId)) {
-                        gate.snapshots().revokeStaleReads();
-                    }
-                    return replicationId;
-                }));
-            }
-        }
-        return pendingDeletes;
-    }
-
-    private Map<Integer, String> awaitDeletes(Map<Integer, CompletionStage<String>> pendingDeletes, long deadlineNanos)
-            throws InterruptedException {
-        Map<Integer, String> replicationIdBySlot = new HashMap<>();
-        for (Map.Entry<Integer, CompletionStage<String>> entry : pendingDeletes.entrySet()) {
-            replicationIdBySlot.put(entry.getKey(), awaitDelete(entry.getValue(), entry.getKey(), deadlineNanos));
-        }
-        return replicationIdBySlot;
-    }
-
-    /** Returns the replication ID under which a deletion ran; empty on failure, at the deadline, or if another writer closes the slot. */
-    private String awaitDelete(CompletionStage<String> pendingDelete, int slot, long deadlineNanos)
-            throws InterruptedException {
-        while (true) {
-            try {
-                return pendingDelete.toCompletableFuture().get(RETRY_DELAY_NANOS, TimeUnit.NANOSECONDS);
-            } catch (TimeoutException e) {
-                gate.pollFaster();
-                if (nanoClock.getAsLong() - deadlineNanos >= 0
-                        || gate.lastKnownState().epochAt(slot).isClosed()) {
-                    return "";
-                }
-            } catch (ExecutionException e) {
-                return "";
-            }
-        }
     }
 }
