@@ -116,6 +116,18 @@ class SessionsIT {
     }
 
     @Test
+    void anUnreadableTokenSendsReadsToThePrimaryUntilTheNextWrite() throws Exception {
+        URI one = shop(WebApplicationType.SERVLET, "lockstep.session.propagation=cookie");
+        URI other = shop(WebApplicationType.SERVLET, "lockstep.session.propagation=cookie");
+        for (int i = 300; i < 300 + ROUNDS; i++) {
+            HttpResponse<String> written = post(one, "/cart?apples=" + i, "Cookie", "LOCKSTEP=1~mymaster~00");
+            assertThat(written.headers().firstValue("Set-Cookie").orElseThrow()).doesNotContain("unreadable");
+            assertThat(get(other, "/cart", "Cookie", "LOCKSTEP=1~mymaster~00").body())
+                    .isEqualTo(Integer.toString(i));
+        }
+    }
+
+    @Test
     void aTokenThatNobodyGaveHarmsNobody() throws Exception {
         URI pod = shop(WebApplicationType.SERVLET, "lockstep.session.propagation=cookie");
         String replicationId = servers.primary()

@@ -285,10 +285,11 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
         if (!inThisShard && !session.getAndClearUnknownShardRollback()) {
             return false;
         }
-        boolean thrown =
-                read.fail(new StaleReadException("A failover of " + (inThisShard ? "shard " + name() : "a shard")
-                        + " rolled back writes that this session had seen. The session continues with the data of the"
-                        + " new primary: re-read any values that you depend on"));
+        boolean thrown = read.fail(
+                new StaleReadException(
+                        "A failover of " + (inThisShard ? "shard " + name() : "a shard")
+                                + " rolled back writes that this session had seen, or its token is from another deployment. The"
+                                + " session continues with the data of the current primary: re-read any values that you depend on"));
         if (!thrown) { // the read had timed out, so the next one must report the rollback
             if (inThisShard) {
                 floor.flagRollback();

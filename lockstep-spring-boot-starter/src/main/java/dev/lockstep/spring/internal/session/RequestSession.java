@@ -77,11 +77,11 @@ public final class RequestSession {
     }
 
     /**
-     * Splits a token into its parts; empty if it is missing or invalid. A part without a deployment ID comes from a sender that tracked
+     * Splits a token into its parts; empty if it is missing. A part without a deployment ID comes from a sender that tracked
      * only one factory, and is assigned to this application's deployments here.
      */
     private static List<TokenPart> parseToken(@Nullable String token, SessionFactories factories) {
-        if (token == null || token.length() > TokenCodec.MAX_LENGTH) {
+        if (token == null || token.isBlank()) {
             return List.of();
         }
         try {
@@ -91,8 +91,8 @@ public final class RequestSession {
                             : Stream.of(part))
                     .toList();
         } catch (IllegalArgumentException e) {
-            log.debug("Ignoring a request's invalid read-your-writes session token: {}", e.getMessage());
-            return List.of();
+            log.debug("A request's session token is invalid, so its reads go to the primaries: {}", e.getMessage());
+            return List.of(TokenPart.UNREADABLE);
         }
     }
 
@@ -177,6 +177,7 @@ public final class RequestSession {
                 localParts.add(session == mainSession ? localParts.size() : 0, currentPart);
             }
         });
+        allParts.remove(TokenPart.UNREADABLE);
         allParts.removeAll(localParts);
         allParts.addAll(localParts);
         return allParts.isEmpty() ? null : encode(allParts, main);

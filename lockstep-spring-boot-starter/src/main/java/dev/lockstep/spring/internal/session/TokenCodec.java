@@ -44,7 +44,14 @@ public final class TokenCodec {
 
     /** @throws IllegalArgumentException if the text is not a token */
     public static List<TokenPart> decode(String text) {
+        if (text.length() > MAX_LENGTH) {
+            throw new IllegalArgumentException("The token has more than " + MAX_LENGTH + " characters");
+        }
         SessionToken.parse(text.startsWith("2~") ? "1" + text.substring(1) : text); // checks each entry
+        return partsOf(text);
+    }
+
+    private static List<TokenPart> partsOf(String text) {
         String[] fields = text.strip().split("~", -1);
         Map<Long, TokenPart> parts = new LinkedHashMap<>();
         long partIndex = -1;
@@ -74,7 +81,7 @@ public final class TokenCodec {
     }
 
     static Map<String, Position> positions(SessionToken token) {
-        List<TokenPart> parts = decode(token.toString());
+        List<TokenPart> parts = partsOf(token.toString());
         return parts.isEmpty() ? Map.of() : parts.get(0).positions();
     }
 

@@ -18,6 +18,9 @@ public record TokenPart(String deploymentId, Map<String, Position> positions) {
     /** Stands for all deployments, if the token has no room to list them. */
     static final String ALL_DEPLOYMENTS = "0".repeat(16);
 
+    /** Stands for a token that cannot be parsed. It sends all reads to the primaries, and is not passed on. */
+    static final TokenPart UNREADABLE = primaryOnly("unreadable");
+
     /** How the labels of a cluster's shards begin. */
     static final String CLUSTER_LABEL_PREFIX = "slots-";
 

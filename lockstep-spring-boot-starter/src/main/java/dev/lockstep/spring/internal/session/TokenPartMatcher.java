@@ -74,6 +74,7 @@ public final class TokenPartMatcher {
         // Accept the same mode and primary name. Accept any cluster part too, since another service may configure this
         // cluster as a standalone server.
         return part.deploymentId().equals(TokenPart.ALL_DEPLOYMENTS)
+                || part.equals(TokenPart.UNREADABLE)
                 || part.deploymentId().regionMatches(0, deploymentId, 0, MODE_DIGITS)
                 || (isCluster() && part.isFromCluster());
     }
