@@ -39,8 +39,6 @@
 
   <properties>
     <maven.compiler.release>25</maven.compiler.release>
-    <!-- Of the modules that run inside applications. Spring Boot 3.3 cannot read the class files of Java 25, not even on that JVM. -->
-    <library.release>17</library.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-12-26T00:00:00Z</project.build.outputTimestamp>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
@@ -510,7 +508,7 @@
           <artifactId>maven-javadoc-plugin</artifactId>
           <version>3.12.0</version>
           <configuration>
-            <excludePackageNames>*.internal:*.internal.*:dev.lockstep.client.lettuce:dev.lockstep.doctor:dev.lockstep.drill:dev.lockstep.proxy:dev.lockstep.watch</excludePackageNames>
+            <excludePackageNames>*.internal:*.internal.*:dev.lockstep.doctor:dev.lockstep.drill:dev.lockstep.proxy:dev.lockstep.watch</excludePackageNames>
             <!-- The pages of uses would also be made for hidden types. -->
             <use>false</use>
             <doclint>all,-missing</doclint>

@@ -14,7 +14,6 @@
 
   <properties>
     <module.name>dev.lockstep.client</module.name>
-    <maven.compiler.release>${library.release}</maven.compiler.release>
   </properties>
 
   <dependencies>

@@ -14,7 +14,6 @@
 
   <properties>
     <module.name>dev.lockstep.spring</module.name>
-    <maven.compiler.release>${library.release}</maven.compiler.release>
     <!-- The starter is compiled against this release, and runs on 3.3 and later: an
          application's own release of Spring Boot takes the place of this one. .ci/parts/spring-tests tests the others. -->
     <spring-boot.version>3.5.16</spring-boot.version>

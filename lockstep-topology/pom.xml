@@ -15,7 +15,6 @@
   <properties>
     <string.concat>inline</string.concat>
     <module.name>dev.lockstep.topology</module.name>
-    <maven.compiler.release>${library.release}</maven.compiler.release>
   </properties>
 
   <dependencies>

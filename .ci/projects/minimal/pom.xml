@@ -13,7 +13,7 @@
   <artifactId>minimal</artifactId>
 
   <properties>
-    <java.version>17</java.version>
+    <java.version>25</java.version>
   </properties>
 
   <dependencies>

@@ -10,8 +10,7 @@
   <properties>
     <spring-boot.version>4.1.1</spring-boot.version>
     <redisson.version>4.7.0</redisson.version>
-    <maven.compiler.source>17</maven.compiler.source>
-    <maven.compiler.target>17</maven.compiler.target>
+    <maven.compiler.release>25</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>

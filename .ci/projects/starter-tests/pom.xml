@@ -10,8 +10,7 @@
   <properties>
     <!-- Not spring-boot.version: setting that would also change what the starter is compiled against. -->
     <boot>4.2.1</boot>
-    <maven.compiler.source>17</maven.compiler.source>
-    <maven.compiler.target>17</maven.compiler.target>
+    <maven.compiler.release>25</maven.compiler.release>
     <maven.compiler.parameters>true</maven.compiler.parameters>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <tests.at-once>5</tests.at-once>

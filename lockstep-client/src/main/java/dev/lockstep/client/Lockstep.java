@@ -511,17 +511,6 @@ public final class Lockstep implements AutoCloseable {
         }
 
         /**
-         * Does nothing.
-         *
-         * @deprecated the event loop makes all calls. To make many calls from one thread, use {@link View#batch} or {@link View#async()}
-         */
-        @Deprecated
-        @SuppressWarnings("InlineMeSuggester") // the annotation would be a further dependency of the API
-        public Builder callerRunsLoop(boolean choice) {
-            return this;
-        }
-
-        /**
          * Finds and verifies the primary.
          *
          * @throws TopologyException if there is no primary. The message says what Lockstep found instead

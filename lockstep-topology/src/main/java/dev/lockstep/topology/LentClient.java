@@ -67,13 +67,6 @@ public class LentClient extends RedisClient {
         ((SocketCustomizer) getResources().nettyCustomizer()).applyTimeouts(deployment);
     }
 
-    /** @deprecated use {@link #applyTimeouts} */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester") // there are no outside callers to rewrite
-    public void allowSlowHandshakes(Deployment deployment) {
-        applyTimeouts(deployment);
-    }
-
     /** Completes promptly and normally, even if the application has already shut down the event loops. */
     @Override
     public CompletableFuture<Void> shutdownAsync(long quietPeriod, long timeout, TimeUnit unit) {

@@ -83,13 +83,6 @@ public final class ShellText {
         return text.contains("*") || text.contains("?") ? quoted(oneLine(text)) : quoteUnsafe(text);
     }
 
-    /** @deprecated use {@link #quoteUnsafe} */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester") // the annotation would be a further dependency of the API
-    public static String inert(String text) {
-        return quoteUnsafe(text);
-    }
-
     private static String quoted(String line) {
         return ACTIVE_IN_DOUBLE_QUOTES.matcher(line).find() ? RedisCli.quoted(line) : '"' + line + '"';
     }

@@ -37,13 +37,6 @@ public final class NodeClient implements AutoCloseable {
         client.applyTimeouts(deployment);
     }
 
-    /** @deprecated use {@link #applyTimeouts} */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester") // there are no outside callers to rewrite
-    public void allowSlowHandshakes(Deployment deployment) {
-        applyTimeouts(deployment);
-    }
-
     /** Sets the options of all later connections. They must not enable reconnecting or buffering. */
     public void setOptions(ClientOptions options) {
         client.setOptions(options);

@@ -128,17 +128,6 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
         writer.writeTogether(commands, length, this::drop);
     }
 
-    /**
-     * As {@link #writeTogether(List, int)}, without an estimate of the length.
-     *
-     * @deprecated pass the number of bytes that the commands take
-     */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester") // there are no outside callers to rewrite
-    public void writeTogether(List<? extends RedisCommand<?, ?, ?>> commands) {
-        writeTogether(List.copyOf(commands), 0);
-    }
-
     @Override
     public void flush() {
         writer.flush();

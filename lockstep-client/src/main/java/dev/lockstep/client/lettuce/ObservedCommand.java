@@ -7,7 +7,6 @@ import io.lettuce.core.protocol.RedisCommand;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.util.function.Consumer;
 
 /**
  * <b>Internal:</b> A command wrapper that intercepts completion. A reply goes to the {@code Sender} (the client component that wrote the
@@ -37,24 +36,6 @@ public final class ObservedCommand<K, V, T> extends CommandWrapper<K, V, T> {
     public ObservedCommand(RedisCommand<K, V, T> command, Sender sender) {
         super(command);
         this.sender = sender;
-    }
-
-    /**
-     * As the other constructor, with a {@link Sender} that ignores failures.
-     *
-     * @deprecated use a {@link Sender}
-     */
-    @Deprecated
-    public ObservedCommand(RedisCommand<K, V, T> command, Consumer<ObservedCommand<?, ?, ?>> answered) {
-        this(command, new Sender() {
-            @Override
-            public void answered(ObservedCommand<?, ?, ?> reply) {
-                answered.accept(reply);
-            }
-
-            @Override
-            public void failed(Throwable cause) {}
-        });
     }
 
     /** The reply as it came. */

@@ -42,13 +42,6 @@ public final class PubSubClient implements AutoCloseable {
         client.applyTimeouts(deployment);
     }
 
-    /** @deprecated use {@link #applyTimeouts} */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester") // there are no outside callers to rewrite
-    public void allowSlowHandshakes(Deployment deployment) {
-        applyTimeouts(deployment);
-    }
-
     /** Sets the options of all later connections. */
     public void setOptions(ClientOptions options) {
         client.setOptions(options);
