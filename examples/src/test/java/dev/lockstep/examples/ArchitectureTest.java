@@ -190,11 +190,11 @@ class ArchitectureTest {
                     .check(CODE);
         });
         rules.put(
-                "Inside `client`, what extends a Lettuce class sits in `dev.lockstep.client.lettuce`, exceptions aside.",
+                "Inside `client`, what extends a Lettuce class sits in `dev.lockstep.client.internal.lettuce`, exceptions aside.",
                 holds(noClasses()
                         .that(are("client"))
                         .and()
-                        .resideOutsideOfPackage("dev.lockstep.client.lettuce")
+                        .resideOutsideOfPackage("dev.lockstep.client.internal.lettuce")
                         .and(DescribedPredicate.not(assignableTo(Throwable.class)))
                         .should(extendLettuce())));
         rules.put(
@@ -214,7 +214,7 @@ class ArchitectureTest {
         rules.put(
                 CLIENT_ROOMS,
                 () -> roomsKeepTheirOrder(
-                        CLIENT_ROOMS, CLIENT_WORDS.or(resideInAPackage("dev.lockstep.client.lettuce"))));
+                        CLIENT_ROOMS, CLIENT_WORDS.or(resideInAPackage("dev.lockstep.client.internal.lettuce"))));
         rules.put(
                 SYNC_ROOMS, () -> roomsKeepTheirOrder(SYNC_ROOMS, SYNC_WORDS.or(wordsOf("dev.lockstep.sync.verify"))));
         rules.put(SYNC_JOBS, holds(apart("dev.lockstep.sync.internal", SYNC_JOBS)));

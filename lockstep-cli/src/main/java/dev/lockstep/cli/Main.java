@@ -8,7 +8,7 @@ import dev.lockstep.cli.shared.ParsingConverter;
 import dev.lockstep.sync.Member;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.TypedPath;
+import dev.lockstep.topology.internal.TypedPath;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintWriter;

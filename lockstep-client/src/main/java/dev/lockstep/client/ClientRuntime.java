@@ -1,5 +1,6 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.internal.lettuce.NodeClient;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.PubSubConnections;
 import dev.lockstep.client.internal.route.PreferenceCheck;
@@ -8,9 +9,7 @@ import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.SystemScheduler;
 import dev.lockstep.client.internal.runtime.TopologySource;
-import dev.lockstep.client.lettuce.NodeClient;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Promise;
@@ -20,6 +19,7 @@ import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.IsolationAdvice;
+import dev.lockstep.topology.internal.NetworkThreads;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.protocol.ProtocolVersion;
 import io.lettuce.core.resource.ClientResources;

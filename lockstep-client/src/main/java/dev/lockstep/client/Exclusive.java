@@ -1,9 +1,9 @@
 package dev.lockstep.client;
 
 import dev.lockstep.client.internal.call.CallPolicy;
+import dev.lockstep.client.internal.lettuce.Facade;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.ExclusiveDispatcher;
-import dev.lockstep.client.lettuce.Facade;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.sync.RedisCommands;

@@ -1,11 +1,11 @@
 package dev.lockstep.client;
 
 import dev.lockstep.client.internal.call.CallPolicy;
+import dev.lockstep.client.internal.lettuce.Batched;
+import dev.lockstep.client.internal.lettuce.Facade;
 import dev.lockstep.client.internal.path.Batch;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.ViewConnection;
-import dev.lockstep.client.lettuce.Batched;
-import dev.lockstep.client.lettuce.Facade;
 import dev.lockstep.topology.internal.Durations;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.internal.NetworkThreads;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.resource.NettyCustomizer;
 import io.netty.buffer.ByteBuf;

@@ -2,7 +2,7 @@ package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Message.Separator;
-import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.internal.RedisCli;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;

@@ -1,8 +1,8 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Message;
-import dev.lockstep.topology.SlotTable;
 import dev.lockstep.topology.internal.NodeLine;
+import dev.lockstep.topology.internal.decide.SlotTable;
 import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;

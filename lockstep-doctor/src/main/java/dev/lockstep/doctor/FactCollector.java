@@ -1,18 +1,18 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.SlotTable;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
-import dev.lockstep.topology.Trials;
 import dev.lockstep.topology.internal.CertificateValidity;
+import dev.lockstep.topology.internal.Electorate;
+import dev.lockstep.topology.internal.decide.SlotTable;
+import dev.lockstep.topology.internal.probe.Trials;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;

@@ -2,7 +2,7 @@ package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Message.Separator;
-import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.internal.ShellText;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

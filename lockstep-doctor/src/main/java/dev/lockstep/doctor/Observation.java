@@ -2,7 +2,6 @@ package dev.lockstep.doctor;
 
 import dev.lockstep.doctor.internal.NoPrimary;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
@@ -11,6 +10,7 @@ import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.CertificateValidity;
+import dev.lockstep.topology.internal.NetworkThreads;
 import io.lettuce.core.RedisCommandInterruptedException;
 import java.time.Duration;
 import java.time.Instant;

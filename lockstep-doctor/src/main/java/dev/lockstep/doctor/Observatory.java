@@ -1,10 +1,10 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.DataListener;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
-import dev.lockstep.topology.NodeReport;
-import dev.lockstep.topology.TopologyMonitor;
+import dev.lockstep.topology.internal.NetworkThreads;
+import dev.lockstep.topology.internal.observe.DataListener;
+import dev.lockstep.topology.internal.observe.NodeReport;
+import dev.lockstep.topology.internal.observe.TopologyMonitor;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 

@@ -1,12 +1,12 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.internal.CertificateValidity;
+import dev.lockstep.topology.internal.Electorate;
+import dev.lockstep.topology.internal.RedisCli;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

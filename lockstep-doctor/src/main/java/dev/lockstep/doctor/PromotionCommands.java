@@ -2,7 +2,7 @@ package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.internal.RedisCli;
 import java.util.List;
 import java.util.Objects;
 import java.util.stream.Collectors;

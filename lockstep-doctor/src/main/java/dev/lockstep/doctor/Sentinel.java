@@ -1,8 +1,8 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.internal.RedisCli;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

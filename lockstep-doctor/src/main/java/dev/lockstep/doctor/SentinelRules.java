@@ -6,13 +6,13 @@ import static dev.lockstep.doctor.Query.SENTINEL_MASTER;
 import static dev.lockstep.doctor.Sentinel.DOWN_AFTER;
 
 import dev.lockstep.doctor.Rule.Reporter;
-import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.internal.Electorate;
+import dev.lockstep.topology.internal.RedisCli;
+import dev.lockstep.topology.internal.ShellText;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;

@@ -1,15 +1,15 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
-import dev.lockstep.topology.ShellText;
-import dev.lockstep.topology.SlotTable;
+import dev.lockstep.topology.internal.Equipment;
 import dev.lockstep.topology.internal.Keyspace;
+import dev.lockstep.topology.internal.RedisCli;
+import dev.lockstep.topology.internal.ShellText;
 import dev.lockstep.topology.internal.SlotMigration;
+import dev.lockstep.topology.internal.decide.SlotTable;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;

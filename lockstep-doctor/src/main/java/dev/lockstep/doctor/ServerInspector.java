@@ -1,19 +1,19 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.SentinelView;
-import dev.lockstep.topology.SlotTable;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.Equipment;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
+import dev.lockstep.topology.internal.RedisCli;
 import dev.lockstep.topology.internal.ServerVersion;
 import dev.lockstep.topology.internal.SlotMigration;
+import dev.lockstep.topology.internal.decide.SlotTable;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.StringCodec;

@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.SlotRange;
-import dev.lockstep.topology.SlotTable;
+import dev.lockstep.topology.internal.decide.SlotTable;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;

@@ -1,8 +1,8 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.Trials;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.probe.Trials;
 import io.lettuce.core.RedisCommandInterruptedException;
 import io.lettuce.core.RedisException;
 import java.util.ArrayList;

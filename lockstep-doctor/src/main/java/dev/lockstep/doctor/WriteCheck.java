@@ -3,8 +3,8 @@ package dev.lockstep.doctor;
 import static dev.lockstep.doctor.RecommendedSettings.MIN_REPLICAS_TO_WRITE;
 
 import dev.lockstep.topology.Message;
-import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.internal.Keyspace;
+import dev.lockstep.topology.internal.ShellText;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;

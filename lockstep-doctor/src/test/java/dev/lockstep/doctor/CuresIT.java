@@ -8,7 +8,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment.Mode;
-import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.internal.ShellText;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;

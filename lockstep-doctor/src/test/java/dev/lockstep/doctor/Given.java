@@ -1,19 +1,19 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.Electorate;
-import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ProblemCause;
-import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
-import dev.lockstep.topology.SlotTable;
 import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.internal.Electorate;
+import dev.lockstep.topology.internal.Equipment;
+import dev.lockstep.topology.internal.RedisCli;
+import dev.lockstep.topology.internal.decide.SlotTable;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;

@@ -4,7 +4,7 @@ import static dev.lockstep.doctor.Given.info;
 import static dev.lockstep.doctor.Given.settings;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.internal.ShellText;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;

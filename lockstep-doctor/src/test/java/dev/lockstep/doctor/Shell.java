@@ -3,7 +3,7 @@ package dev.lockstep.doctor;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.internal.ShellText;
 import java.io.File;
 import java.io.IOException;
 import java.io.UncheckedIOException;

@@ -2,7 +2,7 @@ package dev.lockstep.doctor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.topology.SlotTable;
+import dev.lockstep.topology.internal.decide.SlotTable;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;

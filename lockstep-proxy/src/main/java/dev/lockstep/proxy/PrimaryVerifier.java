@@ -2,11 +2,11 @@ package dev.lockstep.proxy;
 
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Role;
-import dev.lockstep.topology.Standing;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.Hosts;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.Standing;
 import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandler;
 import io.netty.channel.EventLoop;

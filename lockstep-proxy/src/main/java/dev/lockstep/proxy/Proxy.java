@@ -1,7 +1,6 @@
 package dev.lockstep.proxy;
 
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
@@ -10,6 +9,7 @@ import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.NameResolver;
+import dev.lockstep.topology.internal.NetworkThreads;
 import dev.lockstep.topology.internal.TcpKeepAlive;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;

@@ -7,7 +7,7 @@ import dev.lockstep.sync.internal.promotion.PromotionRun.Options;
 import dev.lockstep.sync.internal.psync.PsyncSpoolReplay;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.internal.NetworkThreads;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;

@@ -126,7 +126,13 @@ public final class Deployment {
         return settings.login.credentials().resolve(settings.connectTimeout);
     }
 
-    Login sentinelLogin() {
+    /**
+     * <b>Internal:</b> The credentials for sentinels.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public Login sentinelLogin() {
         return settings.sentinelLogin;
     }
 

@@ -6,6 +6,7 @@ import dev.lockstep.topology.internal.connect.AsyncClient;
 import dev.lockstep.topology.internal.connect.Dialer;
 import dev.lockstep.topology.internal.decide.WatcherPurpose;
 import dev.lockstep.topology.internal.observe.Diagnosis;
+import dev.lockstep.topology.internal.observe.TopologyMonitor;
 import dev.lockstep.topology.internal.observe.TopologyTracker;
 import dev.lockstep.topology.internal.observe.WatcherLoop;
 import dev.lockstep.topology.internal.probe.ClientPollSchedule;
@@ -207,7 +208,13 @@ public final class TopologyWatcher implements AutoCloseable {
         return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, purpose, null).start();
     }
 
-    static TopologyWatcher onSharedLoop(
+    /**
+     * <b>Internal:</b> Starts a watcher on a thread that it shares with others.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public static TopologyWatcher onSharedLoop(
             Deployment deployment, ClientResources resources, PollSchedule schedule, WatcherLoop loop) {
         return new TopologyWatcher(deployment, resources, System::nanoTime, schedule, WatcherPurpose.OBSERVER, loop)
                 .start();
@@ -467,8 +474,13 @@ public final class TopologyWatcher implements AutoCloseable {
         return dialer.deployment();
     }
 
-    /** New connections for administrative commands. They use this watcher's clients, and so end with it at the latest. */
-    AdminConnections adminConnections(@Nullable String clientName) {
+    /**
+     * <b>Internal:</b> New connections for administrative commands. They end with this watcher at the latest.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public AdminConnections adminConnections(@Nullable String clientName) {
         return new AdminConnections(dialer, client, sentinelClient, clientName);
     }
 

@@ -8,6 +8,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.internal.NetworkThreads;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;

@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.topology.internal.NetworkThreads;
+import dev.lockstep.topology.internal.observe.TopologyMonitor;
 import io.lettuce.core.resource.Transports;
 import io.netty.channel.EventLoopGroup;
 import java.time.Duration;

@@ -3,8 +3,8 @@ package dev.lockstep.cli.data;
 import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.Preflight;
-import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.internal.Plural;
+import dev.lockstep.topology.internal.ShellText;
 import java.util.List;
 
 /**

@@ -3,7 +3,7 @@ package dev.lockstep.cli.data;
 import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.ParsingConverter;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.TypedPath;
+import dev.lockstep.topology.internal.TypedPath;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;

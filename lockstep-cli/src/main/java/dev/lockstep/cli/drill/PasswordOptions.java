@@ -1,7 +1,7 @@
 package dev.lockstep.cli.drill;
 
 import dev.lockstep.cli.shared.Output;
-import dev.lockstep.topology.SecretFile;
+import dev.lockstep.topology.internal.SecretFile;
 import java.nio.file.Path;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;

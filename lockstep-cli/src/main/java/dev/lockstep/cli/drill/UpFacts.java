@@ -4,7 +4,7 @@ import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Table;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.internal.RedisCli;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

@@ -4,7 +4,7 @@ import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Report;
-import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.internal.ShellText;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,6 +1,6 @@
 package dev.lockstep.cli.operate;
 
-import static dev.lockstep.topology.ShellText.GUTTER;
+import static dev.lockstep.topology.internal.ShellText.GUTTER;
 import static org.jline.utils.AttributedStyle.BOLD;
 import static org.jline.utils.AttributedStyle.DEFAULT;
 
@@ -10,8 +10,8 @@ import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.doctor.Promises;
 import dev.lockstep.doctor.Report;
 import dev.lockstep.doctor.Severity;
-import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.internal.Plural;
+import dev.lockstep.topology.internal.ShellText;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.lockstep.cli.operate;
 
 import dev.lockstep.doctor.Finding;
-import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.internal.ShellText;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -7,7 +7,7 @@ import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.TokenOption;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.TypedPath;
+import dev.lockstep.topology.internal.TypedPath;
 import dev.lockstep.watch.Access;
 import dev.lockstep.watch.Watch;
 import dev.lockstep.watch.WatchSettings;

@@ -1,8 +1,8 @@
 package dev.lockstep.cli.shared;
 
 import dev.lockstep.cli.shared.ConfigFile.Entry;
-import dev.lockstep.topology.TypedPath;
 import dev.lockstep.topology.internal.Spelling;
+import dev.lockstep.topology.internal.TypedPath;
 import java.lang.reflect.Field;
 import java.nio.file.Path;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package dev.lockstep.cli.shared;
 
-import dev.lockstep.topology.SecretFile;
+import dev.lockstep.topology.internal.SecretFile;
 import dev.lockstep.watch.Access;
 import java.nio.file.Files;
 import java.nio.file.Path;

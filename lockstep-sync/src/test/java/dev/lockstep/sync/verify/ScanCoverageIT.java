@@ -12,7 +12,7 @@ import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.RateLimiter;
 import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.internal.NetworkThreads;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.List;

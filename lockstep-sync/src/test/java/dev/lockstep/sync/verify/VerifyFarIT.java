@@ -9,7 +9,7 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.server.RoundTripTime;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.internal.NetworkThreads;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;

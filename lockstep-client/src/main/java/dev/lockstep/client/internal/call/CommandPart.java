@@ -1,7 +1,7 @@
 package dev.lockstep.client.internal.call;
 
 import dev.lockstep.client.internal.command.EncodedRequest;
-import dev.lockstep.client.lettuce.Recording;
+import dev.lockstep.client.internal.lettuce.Recording;
 import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.ProtocolKeyword;

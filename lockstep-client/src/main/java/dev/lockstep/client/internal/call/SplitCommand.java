@@ -2,7 +2,7 @@ package dev.lockstep.client.internal.call;
 
 import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.PartlyFailedException;
-import dev.lockstep.client.lettuce.Recording;
+import dev.lockstep.client.internal.lettuce.Recording;
 import io.lettuce.core.internal.ExceptionFactory;
 import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.protocol.RedisCommand;

@@ -2,9 +2,9 @@ package dev.lockstep.client.internal.link;
 
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Role;
-import dev.lockstep.topology.Standing;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.Standing;
 import org.jspecify.annotations.Nullable;
 
 /**

@@ -3,7 +3,7 @@ package dev.lockstep.client.internal.path;
 import dev.lockstep.client.RefusedException;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.EncodedRequest;
-import dev.lockstep.client.lettuce.Batched;
+import dev.lockstep.client.internal.lettuce.Batched;
 import io.lettuce.core.RedisCommandInterruptedException;
 import io.lettuce.core.internal.ExceptionFactory;
 import io.lettuce.core.output.CommandOutput;

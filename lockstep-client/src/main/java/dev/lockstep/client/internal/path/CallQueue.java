@@ -6,7 +6,7 @@ import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.Freshness;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.EncodedRequest;
-import dev.lockstep.client.lettuce.WatchedCommand;
+import dev.lockstep.client.internal.lettuce.WatchedCommand;
 import io.lettuce.core.protocol.RedisCommand;
 import java.util.List;
 import java.util.Objects;

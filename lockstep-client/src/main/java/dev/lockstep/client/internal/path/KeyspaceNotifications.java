@@ -1,8 +1,8 @@
 package dev.lockstep.client.internal.path;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.lockstep.client.internal.lettuce.FollowingPubSub;
 import dev.lockstep.client.internal.route.ShardRoute;
-import dev.lockstep.client.lettuce.FollowingPubSub;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

@@ -2,13 +2,13 @@ package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.lettuce.FollowingPubSub;
+import dev.lockstep.client.internal.lettuce.PubSubClient;
 import dev.lockstep.client.internal.link.ReachedServer;
 import dev.lockstep.client.internal.route.RoutingTable;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.runtime.Backoff;
 import dev.lockstep.client.internal.runtime.Scheduler;
-import dev.lockstep.client.lettuce.FollowingPubSub;
-import dev.lockstep.client.lettuce.PubSubClient;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;

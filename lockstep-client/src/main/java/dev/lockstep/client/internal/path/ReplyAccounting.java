@@ -2,8 +2,8 @@ package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.history.PositionMark;
+import dev.lockstep.client.internal.lettuce.Recording;
 import dev.lockstep.client.internal.route.ShardRoute;
-import dev.lockstep.client.lettuce.Recording;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 

@@ -3,7 +3,7 @@ package dev.lockstep.client.internal.path;
 import dev.lockstep.client.internal.command.BlockTime;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.EncodedRequest;
-import dev.lockstep.client.lettuce.Dispatcher;
+import dev.lockstep.client.internal.lettuce.Dispatcher;
 import io.lettuce.core.protocol.RedisCommand;
 import java.net.SocketAddress;
 import java.time.Duration;

@@ -8,7 +8,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
-import dev.lockstep.topology.Standing;
+import dev.lockstep.topology.internal.Standing;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.BooleanSupplier;

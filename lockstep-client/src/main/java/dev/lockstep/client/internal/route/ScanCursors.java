@@ -1,8 +1,8 @@
 package dev.lockstep.client.internal.route;
 
 import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.lettuce.Recording;
 import dev.lockstep.client.internal.runtime.RecentValues;
-import dev.lockstep.client.lettuce.Recording;
 import io.lettuce.core.ScanCursor;
 import io.lettuce.core.output.CommandOutput;
 import java.nio.ByteBuffer;

@@ -14,7 +14,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.Standing;
+import dev.lockstep.topology.internal.Standing;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

@@ -19,8 +19,8 @@ import dev.lockstep.sync.internal.sink.TargetNodes;
 import dev.lockstep.sync.internal.sink.TargetRefusedException;
 import dev.lockstep.sync.internal.sink.TargetStore;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.topology.internal.NetworkThreads;
 import java.lang.ref.Reference;
 import java.time.Duration;
 

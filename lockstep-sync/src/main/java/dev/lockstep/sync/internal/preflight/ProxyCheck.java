@@ -2,11 +2,11 @@ package dev.lockstep.sync.internal.preflight;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.ProblemCause;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.NetworkThreads;
 import java.time.Duration;
 
 /** Distinguishes a proxy that forwards only data commands from a server that is unreachable or requires TLS. */

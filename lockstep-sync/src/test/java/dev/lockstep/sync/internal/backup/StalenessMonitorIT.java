@@ -18,7 +18,7 @@ import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.internal.NetworkThreads;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -10,7 +10,7 @@ import dev.lockstep.sync.internal.command.KeySelection;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.internal.NetworkThreads;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

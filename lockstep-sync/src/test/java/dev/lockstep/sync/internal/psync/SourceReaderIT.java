@@ -13,7 +13,7 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.internal.NetworkThreads;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;

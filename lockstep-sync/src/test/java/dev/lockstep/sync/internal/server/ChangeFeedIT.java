@@ -9,7 +9,7 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.internal.source.Received;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.internal.NetworkThreads;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;

@@ -8,7 +8,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.internal.server.PsyncName;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.internal.NetworkThreads;
 import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

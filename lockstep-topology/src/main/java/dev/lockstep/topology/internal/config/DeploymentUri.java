@@ -2,9 +2,9 @@ package dev.lockstep.topology.internal.config;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.SecretFile;
 import dev.lockstep.topology.Tls;
-import dev.lockstep.topology.TypedPath;
+import dev.lockstep.topology.internal.SecretFile;
+import dev.lockstep.topology.internal.TypedPath;
 import io.lettuce.core.SslVerifyMode;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package dev.lockstep.topology.internal.config;
 
-import dev.lockstep.topology.SecretFile;
+import dev.lockstep.topology.internal.SecretFile;
 import org.jspecify.annotations.Nullable;
 
 /**

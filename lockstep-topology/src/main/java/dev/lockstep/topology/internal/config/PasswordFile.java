@@ -1,6 +1,6 @@
 package dev.lockstep.topology.internal.config;
 
-import dev.lockstep.topology.SecretFile;
+import dev.lockstep.topology.internal.SecretFile;
 import io.lettuce.core.RedisCredentials;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;

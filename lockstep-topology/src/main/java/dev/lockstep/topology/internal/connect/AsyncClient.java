@@ -1,6 +1,5 @@
 package dev.lockstep.topology.internal.connect;
 
-import dev.lockstep.topology.LentClient;
 import io.lettuce.core.ConnectionBuilder;
 import io.lettuce.core.ConnectionFuture;
 import io.lettuce.core.RedisChannelHandler;

@@ -1,7 +1,7 @@
 package dev.lockstep.topology.internal.probe;
 
-import dev.lockstep.topology.DataListener;
-import dev.lockstep.topology.NodeReport;
+import dev.lockstep.topology.internal.observe.DataListener;
+import dev.lockstep.topology.internal.observe.NodeReport;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;

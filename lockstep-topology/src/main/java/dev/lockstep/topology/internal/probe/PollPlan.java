@@ -3,7 +3,7 @@ package dev.lockstep.topology.internal.probe;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
-import dev.lockstep.topology.Standing;
+import dev.lockstep.topology.internal.Standing;
 import java.util.EnumSet;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;

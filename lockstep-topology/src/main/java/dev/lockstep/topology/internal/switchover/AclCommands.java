@@ -2,7 +2,7 @@ package dev.lockstep.topology.internal.switchover;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.internal.RedisCli;
 
 /** Builds {@code redis-cli} command lines that repair ACL users. */
 final class AclCommands {

@@ -1,11 +1,11 @@
 package dev.lockstep.topology.internal.switchover;
 
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.SwitchoverException;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
+import dev.lockstep.topology.internal.RedisCli;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisConnectionException;

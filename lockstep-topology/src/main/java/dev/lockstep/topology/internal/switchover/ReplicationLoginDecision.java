@@ -2,9 +2,9 @@ package dev.lockstep.topology.internal.switchover;
 
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
-import dev.lockstep.topology.Trials.Fix;
-import dev.lockstep.topology.Trials.Fix.Kind;
+import dev.lockstep.topology.internal.RedisCli;
+import dev.lockstep.topology.internal.probe.Trials.Fix;
+import dev.lockstep.topology.internal.probe.Trials.Fix.Kind;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.lockstep.topology.internal.switchover;
 
-import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.Equipment;
 import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.RedisCommandExecutionException;
 import java.util.List;

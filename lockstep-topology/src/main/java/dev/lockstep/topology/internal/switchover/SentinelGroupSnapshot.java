@@ -1,10 +1,10 @@
 package dev.lockstep.topology.internal.switchover;
 
-import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
-import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.internal.Electorate;
+import dev.lockstep.topology.internal.RedisCli;
+import dev.lockstep.topology.internal.ShellText;
 import dev.lockstep.topology.internal.decide.AnnouncedAddress;
 import java.util.HashSet;
 import java.util.LinkedHashSet;

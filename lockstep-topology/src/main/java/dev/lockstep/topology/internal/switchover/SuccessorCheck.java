@@ -1,12 +1,12 @@
 package dev.lockstep.topology.internal.switchover;
 
-import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
-import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.SwitchoverException;
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.Equipment;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.RedisCli;
+import dev.lockstep.topology.internal.ShellText;
 import io.lettuce.core.RedisCommandExecutionException;
 import java.util.ArrayList;
 import java.util.Collection;

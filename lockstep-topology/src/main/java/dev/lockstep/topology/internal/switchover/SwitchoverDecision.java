@@ -1,11 +1,11 @@
 package dev.lockstep.topology.internal.switchover;
 
-import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.SwitchoverException;
+import dev.lockstep.topology.internal.Electorate;
 import dev.lockstep.topology.internal.decide.AnnouncedAddress;
 import dev.lockstep.topology.internal.decide.ReplicaCheck;
 import java.util.ArrayList;

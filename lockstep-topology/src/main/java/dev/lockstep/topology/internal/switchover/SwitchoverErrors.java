@@ -1,7 +1,7 @@
 package dev.lockstep.topology.internal.switchover;
 
-import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.SwitchoverException;
+import dev.lockstep.topology.internal.ShellText;
 import java.util.List;
 
 /** Creates the exceptions of a switchover. */

@@ -4,7 +4,7 @@ import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.Standing;
+import dev.lockstep.topology.internal.Standing;
 import dev.lockstep.topology.internal.probe.PollPlan.Suspicion;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;

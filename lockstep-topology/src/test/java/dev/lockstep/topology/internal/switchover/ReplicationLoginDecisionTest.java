@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.internal.RedisCli;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;

@@ -5,9 +5,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.SwitchoverException;
+import dev.lockstep.topology.internal.RedisCli;
 import dev.lockstep.topology.internal.decide.ReplicaCheck;
 import java.util.ArrayList;
 import java.util.HashMap;

@@ -1,8 +1,8 @@
 package dev.lockstep.watch.internal.alarm;
 
 import dev.lockstep.topology.Message;
-import dev.lockstep.topology.SecretFile;
-import dev.lockstep.topology.TypedPath;
+import dev.lockstep.topology.internal.SecretFile;
+import dev.lockstep.topology.internal.TypedPath;
 import dev.lockstep.watch.internal.io.Http;
 import dev.lockstep.watch.internal.io.HttpProxy;
 import dev.lockstep.watch.internal.io.Json;

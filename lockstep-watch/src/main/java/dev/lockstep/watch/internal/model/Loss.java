@@ -4,7 +4,7 @@ import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Message.Separator;
-import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.internal.RedisCli;
 import dev.lockstep.watch.internal.io.Json;
 import java.time.Duration;
 import java.time.Instant;

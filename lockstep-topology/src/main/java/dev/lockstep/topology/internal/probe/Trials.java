@@ -1,0 +1,128 @@
+package dev.lockstep.topology.internal.probe;
+
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.switchover.AdminConnections;
+import dev.lockstep.topology.internal.switchover.ReplicationLoginCheck;
+import dev.lockstep.topology.internal.switchover.SentinelVoteCheck;
+import io.lettuce.core.RedisException;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Live tests of what a server's settings do not show: whether replication logins work, whether anonymous access is
+ * possible, and whether sentinels accept each other's vote requests. They change nothing, but a server records a rejected login in its
+ * {@code ACL LOG}. Not thread-safe.
+ *
+ * <p>Each method throws a {@link RedisException} if a server does not reply.
+ */
+public final class Trials implements AutoCloseable {
+
+    /**
+     * The result of testing whether each node of a shard could log in at the others as a replica.
+     *
+     * @param refusals for each node that rejects a login, messages that name the rejected nodes and the error replies
+     * @param fixes the steps that repair the logins; they use only credentials that the primary has accepted
+     * @param refusalMessages the translatable form of {@code refusals}
+     */
+    public record Logins(
+            Map<NodeAddress, List<String>> refusals, List<Fix> fixes, Map<NodeAddress, List<Message>> refusalMessages) {
+
+        /** No login was rejected. */
+        public static final Logins FINE = new Logins(Map.of(), List.of());
+
+        /** A result whose refusals are only known as text. */
+        public Logins(Map<NodeAddress, List<String>> refusals, List<Fix> fixes) {
+            this(refusals, fixes, mapAll(refusals, Message::verbatim));
+        }
+    }
+
+    /**
+     * One step towards logins that work.
+     *
+     * @param node the server that it changes
+     * @param line for a shell, unless the kind is {@link Kind#BY_HAND}
+     * @param lineMessage the translatable form of {@code line}
+     */
+    public record Fix(NodeAddress node, Kind kind, String line, Message lineMessage) {
+
+        /** A step whose line is the same in all languages. */
+        public Fix(NodeAddress node, Kind kind, String line) {
+            this(node, kind, line, Message.verbatim(line));
+        }
+
+        /** What the step changes, and so how the change is kept over a restart. */
+        public enum Kind {
+            USERS,
+            SETTING,
+            /** No command is safe: the line is an instruction for the operator. */
+            BY_HAND
+        }
+    }
+
+    private final AdminConnections connections;
+
+    /** Opens connections of its own, beside those of the watcher. */
+    public Trials(TopologyWatcher watcher) {
+        connections = watcher.adminConnections(null);
+    }
+
+    /** Tries {@code masteruser} and {@code masterauth} of each node at each other one; {@code nodes} include the primary. */
+    public Logins logins(NodeAddress primary, Collection<NodeAddress> nodes) {
+        ReplicationLoginCheck check = new ReplicationLoginCheck(connections);
+        Map<NodeAddress, List<Message>> refusals = new TreeMap<>();
+        for (NodeAddress successor : nodes) {
+            List<Message> objections = check.decide(primary, List.of(successor), nodes, /* demoted= */ false)
+                    .objectionMessages();
+            if (!objections.isEmpty()) {
+                refusals.put(successor, objections);
+            }
+        }
+        return new Logins(
+                mapAll(refusals, Message::toString),
+                check.decide(primary, nodes, nodes, /* demoted= */ false).fixes(),
+                refusals);
+    }
+
+    private static <A, B> Map<NodeAddress, List<B>> mapAll(Map<NodeAddress, List<A>> byNode, Function<A, B> mapper) {
+        Map<NodeAddress, List<B>> mapped = new TreeMap<>();
+        byNode.forEach(
+                (node, values) -> mapped.put(node, values.stream().map(mapper).toList()));
+        return mapped;
+    }
+
+    /** Whether the node serves unauthenticated clients, tested with {@code DBSIZE}. */
+    public boolean servesStrangers(NodeAddress node) {
+        AdminConnection connection = connections.newConnection(node);
+        try {
+            return connection.executeForError("RESET") == null && connection.executeForError("DBSIZE") == null;
+        } finally {
+            CompletableFuture<Void> unused = connection.close();
+        }
+    }
+
+    /**
+     * Returns the ACL user that sentinels log in with, if this sentinel denies it vote requests. Null if it allows them, or rejects the
+     * test.
+     */
+    public @Nullable String userWithoutVote(NodeAddress sentinel) {
+        return SentinelVoteCheck.userWithoutVote(connections.sentinel(sentinel), connections.deployment());
+    }
+
+    /** As {@link #userWithoutVote}, but throws the error reply if the sentinel rejects the test. */
+    public @Nullable String tryVote(NodeAddress sentinel) {
+        return SentinelVoteCheck.tryVote(connections.sentinel(sentinel), connections.deployment());
+    }
+
+    @Override
+    public void close() {
+        connections.close();
+    }
+}
