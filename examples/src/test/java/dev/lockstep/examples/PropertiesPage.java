@@ -46,7 +46,7 @@ final class PropertiesPage {
                 unless the row says otherwise.
                 Give times a unit, because Spring Boot reads `15` as milliseconds.
                 """
-                + section("Calls and failovers", "ClientProperties", "LockstepProperties")
+                + section("Calls and failovers", "LockstepProperties")
                 + section("Caches", "LockstepCacheProperties")
                 + section("Database caches", "LockstepDatabaseProperties");
     }

@@ -44,7 +44,7 @@ public final class Changes {
 
     /** Adds some keys of a cache. */
     public <K> void add(ReadThrough<K, ?> cache, Collection<? extends K> keys) {
-        addRedisKeys(cache, cache.keyspace().keysToDelete(keys));
+        addRedisKeys(cache, cache.keyspace().valueKeysOf(keys));
     }
 
     /** Adds a whole cache, or the namespace of a {@linkplain ReadThrough#in view}. */

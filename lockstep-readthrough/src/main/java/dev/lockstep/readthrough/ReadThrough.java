@@ -318,12 +318,12 @@ public final class ReadThrough<K, V> {
      * @throws SQLException if the database refuses; then roll back
      */
     public void changing(Connection transaction, Collection<? extends K> keys) throws SQLException {
-        invalidateBeforeCommit(transaction, keyspace.keysToDelete(keys), "changed(keys)");
+        invalidateBeforeCommit(transaction, keyspace.valueKeysOf(keys), "changed(keys)");
     }
 
     /** As {@link #changing(Connection, Collection)}, for one key. */
     public void changing(Connection transaction, K key) throws SQLException {
-        invalidateBeforeCommit(transaction, keyspace.keysToDelete(List.of(key)), "changed(keys)");
+        invalidateBeforeCommit(transaction, keyspace.valueKeysOf(List.of(key)), "changed(keys)");
     }
 
     /** As {@link #changing(Connection, Collection)}, but invalidates all keys. Takes 20 ms longer than invalidating one key. */
@@ -353,7 +353,7 @@ public final class ReadThrough<K, V> {
      */
     public void changed(Collection<? extends K> keys) {
         warnIfNeverOlder();
-        delete(keyspace.keysToDelete(keys));
+        delete(keyspace.valueKeysOf(keys));
     }
 
     /** As {@link #changed}, for all that is cached here. */

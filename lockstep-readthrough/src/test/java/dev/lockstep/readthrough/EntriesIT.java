@@ -6,11 +6,9 @@ import static org.awaitility.Awaitility.await;
 import java.math.BigDecimal;
 import java.sql.Connection;
 import java.time.Duration;
-import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
@@ -63,44 +61,12 @@ class EntriesIT {
                 new LinkedHashSet<>(List.of(1, 2)), new LinkedHashSet<>(List.of(2, 1)));
         for (var same : sameKeys.entrySet()) {
             Pod.awaitHit(cache, same.getKey(), row.get());
-            pod.redis.primary().sync().set("rows:" + same.getValue(), "of the first release");
 
             cache.changing(transaction, same.getValue());
             row.incrementAndGet();
             transaction.commit();
 
             assertThat(cache.get(same.getKey())).isEqualTo(row.get());
-            assertThat(pod.redis.primary().sync().get("rows:" + same.getValue()))
-                    .isNull();
-        }
-    }
-
-    @Test
-    void aSoonEqualCacheNoticesWhatTheFirstReleaseDeletes() throws Exception {
-        AtomicInteger row = new AtomicInteger();
-        CacheSpec<Integer> spec = Pod.NUMBERS.agreement(Agreement.SOON_EQUAL).bypass(false);
-        CachedDatabase shop = pod.beside(database);
-        var cache = shop.cache("rows", (connection, key) -> row.get(), spec);
-        var near = shop.cache("rows", (connection, key) -> row.get(), spec.near(100, Duration.ofMillis(50)));
-        var redis = pod.redis.primary().sync();
-        Map<String, Integer> map = new TreeMap<>(Comparator.reverseOrder());
-        map.putAll(Map.of("a", 1, "b", 2));
-        for (Object key : List.of(new BigDecimal("1.50"), new LinkedHashSet<>(List.of(2, 1)), map)) {
-            long before = near.stats().nearHits();
-            await().pollInterval(Duration.ofMillis(10))
-                    .until(() -> near.get(key) != null && near.stats().nearHits() > before);
-
-            row.incrementAndGet();
-            redis.del("rows:" + key); // all that its changed() does
-
-            assertThat(cache.peek(key).isFound()).isFalse();
-            await().pollInterval(Duration.ofMillis(10)).until(() -> near.get(key) == row.get());
-            Pod.awaitHit(cache, key, row.get());
-
-            row.incrementAndGet();
-            redis.set("rows:" + key, "Vsoon:all:=0"); // one of its readers has filled the key again
-
-            assertThat(cache.get(key)).isEqualTo(row.get());
         }
     }
 
@@ -113,9 +79,6 @@ class EntriesIT {
         texts.forEach(text -> Pod.awaitHit(cache, text, 0));
 
         assertThat(texts).allMatch(text -> cache.peek(text).isFound());
-        assertThat(pod.redis.primary().sync().pttl("rows:1.500"))
-                .as("the tripwire lasts as long as the value")
-                .isGreaterThan(Duration.ofMinutes(30).toMillis());
 
         row.incrementAndGet();
         cache.changed(List.of(new BigDecimal("1.5000")));

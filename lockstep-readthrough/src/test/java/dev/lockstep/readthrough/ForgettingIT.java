@@ -12,6 +12,8 @@ import dev.lockstep.readthrough.internal.jdbc.GateTable;
 import dev.lockstep.readthrough.internal.jdbc.WriterLocks;
 import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
 import dev.lockstep.readthrough.internal.primary.PrimarySearch;
+import dev.lockstep.readthrough.internal.protocol.GateState;
+import dev.lockstep.readthrough.internal.protocol.GateText;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -34,16 +36,16 @@ class ForgettingIT {
             Dialect database = migrated(url);
             GateTable gate = new GateTable(database);
             try (Connection own = DriverManager.getConnection(url)) {
-                gate.compareAndSet(own, gate.read(own), "open 17");
-                assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
+                gate.compareAndSet(own, gate.read(own), open(17));
+                assertThat(gate.read(own)).isEqualTo(new GateRow(1, open(17), true));
             }
 
             TestDatabase.crashAndRestart(server);
             try (Connection own = DriverManager.getConnection(url)) {
                 GateRow seen = gate.read(own);
                 assertThat(seen.isValid()).isFalse();
-                gate.compareAndSet(own, seen, "open 18");
-                assertThat(gate.read(own)).isEqualTo(new GateRow(seen.version() + 1, "open 18", true));
+                gate.compareAndSet(own, seen, open(18));
+                assertThat(gate.read(own)).isEqualTo(new GateRow(seen.version() + 1, open(18), true));
             }
 
             server.demote();
@@ -94,8 +96,8 @@ class ForgettingIT {
             TestDatabase.runAt(primary.url(""), "create database shop");
             GateTable gate = new GateTable(migrated(primary.url("shop")));
             try (Connection own = DriverManager.getConnection(primary.url("shop"))) {
-                gate.compareAndSet(own, gate.read(own), "open 17");
-                assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
+                gate.compareAndSet(own, gate.read(own), open(17));
+                assertThat(gate.read(own)).isEqualTo(new GateRow(1, open(17), true));
             }
             await().atMost(Duration.ofSeconds(60))
                     .ignoreExceptions()
@@ -103,9 +105,9 @@ class ForgettingIT {
             replica.takeOver();
             try (Connection own = DriverManager.getConnection(replica.url("shop"))) {
                 GateRow seen = gate.read(own);
-                assertThat(seen).isEqualTo(new GateRow(1, "open 17", false));
-                gate.compareAndSet(own, seen, "open 18");
-                assertThat(gate.read(own)).isEqualTo(new GateRow(2, "open 18", true));
+                assertThat(seen).isEqualTo(new GateRow(1, open(17), false));
+                gate.compareAndSet(own, seen, open(18));
+                assertThat(gate.read(own)).isEqualTo(new GateRow(2, open(18), true));
             }
         }
     }
@@ -125,12 +127,16 @@ class ForgettingIT {
         try (Connection own = DriverManager.getConnection(url)) {
             TestDatabase.runAt(
                     url, TestDatabase.statements(Dialect.H2.migration()).toArray(String[]::new));
-            gate.compareAndSet(own, gate.read(own), "open 17");
-            assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
+            gate.compareAndSet(own, gate.read(own), open(17));
+            assertThat(gate.read(own)).isEqualTo(new GateRow(1, open(17), true));
             own.createStatement().execute("shutdown");
         }
         try (Connection own = DriverManager.getConnection(url)) {
-            assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", false));
+            assertThat(gate.read(own)).isEqualTo(new GateRow(1, open(17), false));
         }
+    }
+
+    private static GateState open(int epoch) {
+        return GateText.parse("0:n" + epoch + ":aa");
     }
 }

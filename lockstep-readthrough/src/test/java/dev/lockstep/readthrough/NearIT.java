@@ -90,7 +90,7 @@ class NearIT {
                 goesOn(shop);
                 NeverOlderIT.move(redis, round);
             }
-            NeverOlderIT.failOver(redis, redis.primary(RedisKey.of("item:0").slot()));
+            NeverOlderIT.failOver(redis, redis.primary(RedisKey.of("item:~v2:0").slot()));
             goesOn(shop);
             System.out.println(shop.figures());
             shop.closeAndCheck();

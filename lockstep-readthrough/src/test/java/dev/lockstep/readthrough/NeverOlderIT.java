@@ -80,7 +80,7 @@ class NeverOlderIT {
                     move(redis, round);
                     TimeUnit.MILLISECONDS.sleep(500);
                 }
-                failOver(redis, redis.primary(RedisKey.of("item:0").slot()));
+                failOver(redis, redis.primary(RedisKey.of("item:~v2:0").slot()));
             }
             checkEnoughReads(shop);
         }

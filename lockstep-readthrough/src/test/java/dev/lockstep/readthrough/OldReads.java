@@ -392,7 +392,7 @@ public abstract class OldReads {
         follow(other, primary);
         App app = app(redis, pool(withProducts(TestDatabase.emptyOnServer())), NEVER_OLDER);
         warm(app, 1);
-        await().until(() -> String.valueOf(other.command("GET", "prices:1")).startsWith("V"));
+        await().until(() -> String.valueOf(other.command("GET", "prices:~v2:1")).startsWith("V"));
         other.command("REPLICAOF", "NO", "ONE");
         app.set(2, 21); // a new process waits
         app.set(1, 80);
@@ -415,11 +415,12 @@ public abstract class OldReads {
         LocalServer replica = redis.replicas().get(0);
         App writer = app(redis, pool(withProducts(TestDatabase.emptyOnServer())), SOON_EQUAL);
         warm(writer, 1);
-        await().until(() -> String.valueOf(replica.command("GET", "prices:1")).startsWith("V"));
+        await().until(() ->
+                String.valueOf(replica.command("GET", "prices:~v2:1")).startsWith("V"));
         redis.link(redis.primary(), replica).slow(Duration.ofSeconds(1));
 
         writer.set(1, 80);
         writer.close();
-        assertThat(replica.command("GET", "prices:1")).isNull();
+        assertThat(replica.command("GET", "prices:~v2:1")).isNull();
     }
 }

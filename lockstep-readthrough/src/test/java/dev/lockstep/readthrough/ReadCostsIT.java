@@ -46,7 +46,7 @@ class ReadCostsIT {
                     Pod.commit(writer, prices, 1, price.incrementAndGet());
                     assertThat(prices.get(1)).isEqualTo(price.get());
                     return pod.log.lines().stream().anyMatch(line -> line.startsWith("Some keys of the cache 'busy'"))
-                            && pod.redis.primary().sync().get("busy:1") == null;
+                            && pod.redis.primary().sync().get("busy:~v2:1") == null;
                 });
 
         Pod.awaitHit(prices, 1, price.get());

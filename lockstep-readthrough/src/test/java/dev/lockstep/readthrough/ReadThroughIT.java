@@ -154,17 +154,17 @@ class ReadThroughIT {
             ReadThrough<Integer, Integer> prices =
                     shop.cache("touched", ReadThroughIT::price, CacheSpec.json(Integer.class));
             var others = redis.primary().sync();
-            others.set("touched:1", "99");
-            others.rpush("touched:2", "a", "b");
-            others.set("touched:3", "");
+            others.set("touched:~v2:1", "99");
+            others.rpush("touched:~v2:2", "a", "b");
+            others.set("touched:~v2:3", "");
             for (int round = 0; round < 2; round++) {
                 assertThat(prices.getAll(List.of(1, 2, 3))).isEqualTo(Map.of(1, 10, 2, 20, 3, 30));
             }
             assertThat(prices.stats().loads()).isEqualTo(3);
 
-            others.del("touched:1");
+            others.del("touched:~v2:1");
             assertThat(prices.get(1)).isEqualTo(10);
-            assertThat(others.get("touched:1")).startsWith("V").endsWith(":=10");
+            assertThat(others.get("touched:~v2:1")).startsWith("V").endsWith(":=10");
         });
     }
 

@@ -123,11 +123,6 @@ class ReplicasIT {
         assumeThat(TestDatabase.program()).as("MariaDB or MySQL").isNotEmpty();
         DatabasePair pair = pair("--binlog-format=ROW");
         TestDatabase database = shop(pair);
-        // As the first release left it on a former primary. The row does not speak for this gate, so the cache adds its
-        // own.
-        database.run(
-                "create table if not exists lockstep_alive (id int primary key, server bigint not null, since bigint not null) engine = memory",
-                "insert into lockstep_alive values (1, 4711, 1000)");
         pair.awaitReplica();
         pair.replica().stop();
         pair.replica().start();

@@ -77,7 +77,7 @@ class StaleIfErrorIT {
             assertThat(prices.stats().loads()).isEqualTo(loads);
             assertThat(strict.peek("1").isFound()).isFalse();
 
-            redis.primary().command("del", "prices:2");
+            redis.primary().command("del", "prices:~v2:2");
             assertThat(prices.peek("2").isFound()).as("evicted in Redis").isFalse();
             awaitMiss(brief, "1");
             assertThat(prices.get("1")).isEqualTo("10");
@@ -164,7 +164,7 @@ class StaleIfErrorIT {
             assertThatThrownBy(changes::committed).hasMessageContaining("NOPERM");
 
             awaitMiss(prices, "1");
-            assertThat(redis.primary().command("exists", "prices:1")).isEqualTo(1L);
+            assertThat(redis.primary().command("exists", "prices:~v2:1")).isEqualTo(1L);
         }
     }
 

@@ -86,7 +86,9 @@ class VerifiedRulesIT {
         awaitValue(amounts, "2", "201");
         assertThat(amounts.peek("3").isFound()).isTrue();
         assertThat(amounts.plans()).isEmpty();
-        assertThat(pod.redis.primary().sync().get("amounts:3")).endsWith(":=300");
+        assertThat(pod.redis.primary().sync().get("amounts:~v2:3"))
+                .endsWith("=300")
+                .doesNotContain("(");
     }
 
     @Test

@@ -3,7 +3,6 @@ package dev.lockstep.spring;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.LockstepListener;
 import dev.lockstep.spring.internal.StartupFailures;
-import dev.lockstep.spring.internal.config.ClientProperties;
 import dev.lockstep.spring.internal.config.FactoryDeployment;
 import dev.lockstep.spring.internal.config.MasterReplicaNodesProperty;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
@@ -105,14 +104,13 @@ final class FactoryReplacer
 
     private Deployment deploymentOf(LettuceConnectionFactory original) {
         LockstepProperties properties = beans.getBean(LockstepProperties.class);
-        ClientProperties clientProperties = beans.getBean(ClientProperties.class);
         // addTo() adds the addresses in spring.data.redis.masterreplica.nodes, which Spring Boot 3 does not read.
         Deployment.Builder deploymentBuilder = MasterReplicaNodesProperty.addTo(
                         FactoryDeployment.of(original, properties), environment)
-                .keepAliveTimeout(clientProperties.keepAliveTimeout())
-                .holdWhenIsolated(clientProperties.holdWhenIsolated());
+                .keepAliveTimeout(properties.keepAliveTimeout())
+                .holdWhenIsolated(properties.holdWhenIsolated());
         // Only on request: the data of an application that has run without Lockstep is in database 0.
-        if (clientProperties.selectClusterDatabase() && original.isClusterAware()) {
+        if (properties.selectClusterDatabase() && original.isClusterAware()) {
             deploymentBuilder.database(environment.getProperty("spring.data.redis.database", Integer.class, 0));
         }
         customizers().forEach(customizer -> customizer.customize(deploymentBuilder));
@@ -126,29 +124,28 @@ final class FactoryReplacer
     private LockstepConnectionFactory createReplacement(
             LettuceConnectionFactory original, String name, Deployment deployment) {
         LockstepProperties properties = beans.getBean(LockstepProperties.class);
-        ClientProperties clientProperties = beans.getBean(ClientProperties.class);
         IgnoredSettings.warnOfOptions(original.getClientConfiguration());
         // The view factory applies the read routing and write durability that the properties configure.
         ViewFactory views = ViewFactory.of(
-                properties, original.getClientConfiguration().getReadFrom(), clientProperties.preferReplicas());
+                properties, original.getClientConfiguration().getReadFrom(), properties.preferReplicas());
         // A rollback is a failover that undoes data that a session has seen. Held calls are queued while there is no
         // primary.
         Lockstep.Builder builder = Lockstep.builder(deployment)
                 .onRollback(properties.onRollback())
                 .timeoutWithoutFailover(LockstepConnectionFactory.commandTimeout(original))
-                .shareWaitingLimit(clientProperties.shareWaitingLimit());
-        Optional.ofNullable(clientProperties.waitForFailover()).ifPresent(builder::waitForFailover);
+                .shareWaitingLimit(properties.shareWaitingLimit());
+        Optional.ofNullable(properties.waitForFailover()).ifPresent(builder::waitForFailover);
         Optional.ofNullable(properties.held().calls()).ifPresent(builder::heldCalls);
         Optional.ofNullable(properties.held().size()).map(DataSize::toBytes).ifPresent(builder::heldBytes);
         WebServerPool.maxWaitingThreads(beans, environment)
                 .ifPresent(total -> builder.maxWaitingThreads(() -> shareOf(total)));
-        Optional.ofNullable(clientProperties.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);
+        Optional.ofNullable(properties.maxWaitingThreads()).ifPresent(builder::maxWaitingThreads);
         original.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
         original.getClientConfiguration()
                 .getClientOptions()
                 .map(ClientOptions::getConfiguredProtocolVersion)
                 .ifPresent(builder::protocolVersion);
-        clientProperties.keyTimeout().forEach(builder::keyTimeout);
+        properties.keyTimeout().forEach(builder::keyTimeout);
         views.replicaPreference().accept(builder);
         // This listener keeps notify-keyspace-events set across failovers.
         KeyEventSetting keyEventSetting = new KeyEventSetting();

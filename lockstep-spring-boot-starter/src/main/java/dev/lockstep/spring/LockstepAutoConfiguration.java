@@ -2,7 +2,6 @@ package dev.lockstep.spring;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.spring.internal.ForeignVariableBindHandler;
-import dev.lockstep.spring.internal.config.ClientProperties;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.spring.internal.config.VersionCheck;
 import dev.lockstep.spring.internal.report.ConfigurationReport;
@@ -24,7 +23,6 @@ import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
-import org.springframework.context.annotation.ImportRuntimeHints;
 import org.springframework.context.annotation.Lazy;
 import org.springframework.context.annotation.Role;
 import org.springframework.core.env.Environment;
@@ -39,8 +37,7 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 @ConditionalOnProperty(name = "lockstep.enabled", havingValue = "true", matchIfMissing = true)
 @Conditional(VersionCheck.class)
 @Import(RedissonConfiguration.class)
-@EnableConfigurationProperties({LockstepProperties.class, ClientProperties.class})
-@ImportRuntimeHints(NativeHints.class)
+@EnableConfigurationProperties(LockstepProperties.class)
 public class LockstepAutoConfiguration {
 
     @Bean

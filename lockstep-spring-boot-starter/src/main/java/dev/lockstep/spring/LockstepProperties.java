@@ -3,6 +3,7 @@ package dev.lockstep.spring;
 import dev.lockstep.client.OnRollback;
 import dev.lockstep.client.RepairPolicy;
 import java.time.Duration;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
 import org.springframework.boot.context.properties.bind.DefaultValue;
@@ -26,6 +27,23 @@ import org.springframework.util.unit.DataSize;
  * @param durability How many replicas must confirm a write before its call returns.
  * @param held Calls that wait for a primary.
  * @param session Session consistency across processes.
+ * @param waitForFailover Whether the timeout of calls is always raised to what a failover needs (true), or never (false). Default: see
+ *     lockstep.timeout.
+ * @param maxWaitingThreads How many platform threads may wait for unavailable shards of one connection factory. Calls from additional
+ *     threads fail immediately. Default: three quarters of the embedded web server's pool, divided among the factories that wait; else no limit.
+ * @param shareWaitingLimit Whether lockstep.max-waiting-threads is for all unavailable shards together, instead of for each.
+ * @param holdWhenIsolated Whether calls wait while sentinels that this process cannot reach may have replaced its primary.
+ * @param keepAliveTimeout How long packets, including keepalive probes, may go unacknowledged before a connection is closed.
+ * @param keyTimeout Timeout for calls whose first key starts with a prefix, if shorter than lockstep.timeout. Put the prefix in
+ *     brackets, as in [request_rate_limiter].
+ * @param preferReplicas Preferred replicas for reads: subnet:CIDR, regex:PATTERN, zone:NAME or lowest-latency. Default: those that
+ *     spring.data.redis.lettuce.read-from selects.
+ * @param replaceRedissonFactory Whether templates, caches and listeners use Lockstep instead of Redisson's connection factory. Lockstep
+ *     connects to the servers of the RedissonClient, which is not affected. If it cannot copy their settings, they stay on Redisson, or the
+ *     start fails if you have set this property.
+ * @param selectClusterDatabase Whether spring.data.redis.database also applies to spring.data.redis.cluster.nodes, where Spring Boot
+ *     ignores it. It needs a Valkey 9 cluster with that database. opsForCluster() and Spring's emulation of commands across slots
+ *     then throw, and plain() stays in database 0.
  */
 @ConfigurationProperties("lockstep")
 public record LockstepProperties(
@@ -38,12 +56,26 @@ public record LockstepProperties(
         @DefaultValue("report") RepairPolicy lostWrites,
         @DefaultValue Durability durability,
         @DefaultValue Held held,
-        @DefaultValue Session session) {
+        @DefaultValue Session session,
+        @Nullable Boolean waitForFailover,
+        @Nullable Integer maxWaitingThreads,
+        @DefaultValue("true") boolean shareWaitingLimit,
+        @DefaultValue("true") boolean holdWhenIsolated,
+        @DefaultValue("15s") Duration keepAliveTimeout,
+        @DefaultValue Map<String, Duration> keyTimeout,
+        @Nullable String preferReplicas,
+        @DefaultValue("true") boolean replaceRedissonFactory,
+        @DefaultValue("false") boolean selectClusterDatabase) {
 
     public LockstepProperties {
         checkPositive("timeout", timeout);
         checkPositive("socket-timeout", socketTimeout);
         checkPositive("staleness", staleness);
+        checkPositive("keep-alive-timeout", keepAliveTimeout);
+        if (maxWaitingThreads != null && maxWaitingThreads < 1) {
+            throw new IllegalArgumentException("lockstep.max-waiting-threads must be at least 1, but was "
+                    + maxWaitingThreads + ". Remove the property for the default");
+        }
     }
 
     /** Validates a duration here, so that the message names the exact property. The client's own check would use another name. */
@@ -54,11 +86,7 @@ public record LockstepProperties(
         }
     }
 
-    /**
-     * Which servers serve reads. A replica qualifies only if it has everything that the session has written or read.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** Which servers serve reads. A replica qualifies only if it has everything that the session has written or read. */
     public enum Reads {
         /** The primary. */
         PRIMARY,
@@ -70,11 +98,7 @@ public record LockstepProperties(
         PRIMARY_PREFERRED
     }
 
-    /**
-     * How the session token, which records the replication positions that a user has seen, is sent with HTTP requests.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** How the session token, which records the replication positions that a user has seen, is sent with HTTP requests. */
     public enum Propagation {
         /** The token is not sent. */
         NONE,

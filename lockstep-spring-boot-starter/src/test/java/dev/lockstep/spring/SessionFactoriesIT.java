@@ -6,7 +6,6 @@ import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.Session;
-import dev.lockstep.client.SessionToken;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.spring.internal.session.RequestSession;
@@ -154,17 +153,15 @@ class SessionFactoriesIT {
 
     @ParameterizedTest
     @CsvSource({"front, carts", "otherAddresses, stock"})
-    void tokensGoToAndComeFromPodsThatKnowThePrimaryFactoryOnly(String name, String primary) {
+    void aPlainSessionTokenCoversAllFactories(String name, String primary) {
         long rollbacks = rollbacks();
         Pod pod = pods.get(name);
-        Pod released = pods.get("same");
+        Pod sender = pods.get("same");
         for (int i = 0; i < ROUNDS; i++) {
             String value = "" + ++values;
-            String token = pod.write(pod.write(null, primary, value), "logins", value);
-            Session session = released.lockstep(primary).newSession(SessionToken.parse(token));
-            assertThat(session.session().sync().get("key")).isEqualTo(value);
+            Session session = sender.lockstep(primary).newSession();
             session.session().sync().set("key", value + "!");
-            released.values("logins").set("key", value + "!");
+            sender.values("logins").set("key", value + "!");
             assertThat(pod.read(session.token().toString(), primary)).isEqualTo(value + "!");
             assertThat(pod.read(session.token().toString(), "logins")).isEqualTo(value + "!");
         }

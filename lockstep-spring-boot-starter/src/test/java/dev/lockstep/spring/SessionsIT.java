@@ -74,7 +74,7 @@ class SessionsIT {
             assertThat(written.headers().allValues("Set-Cookie")).hasSize(1);
             String set = written.headers().firstValue("Set-Cookie").orElseThrow();
             assertThat(set)
-                    .startsWith("LOCKSTEP=1~")
+                    .containsPattern("^LOCKSTEP=[0-9a-f]{16}:1~")
                     .containsIgnoringCase("HttpOnly")
                     .contains("SameSite=Lax", "Path=/")
                     .doesNotContain("Secure");

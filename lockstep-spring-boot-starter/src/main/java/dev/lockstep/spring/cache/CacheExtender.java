@@ -88,7 +88,7 @@ final class CacheExtender {
         try {
             requireNoOverrides(cache);
             return databasePattern == null
-                    ? createOrdinaryCache(cache, nearPattern, /* hasDatabaseCache= */ false)
+                    ? createOrdinaryCache(cache, nearPattern)
                     : createDatabaseCache(cache, databasePattern, nearPattern, isTransactionAware);
         } catch (IllegalStateException e) {
             features.addLimitation(
@@ -169,10 +169,8 @@ final class CacheExtender {
      * Creates an outage-tolerant cache that uses Spring's own entry format.
      *
      * @param nearPattern the configured near-cache pattern; null for no near cache
-     * @param hasDatabaseCache whether a database cache has the same name, and may store entries in its own format at the same keys
      */
-    private LockstepCache createOrdinaryCache(
-            RedisCache cache, @Nullable String nearPattern, boolean hasDatabaseCache) {
+    private LockstepCache createOrdinaryCache(RedisCache cache, @Nullable String nearPattern) {
         LockstepCache.Context cacheContext = contextOf(cache);
         String property = propertyOf(null, nearPattern);
         NearValues nearCache = null;
@@ -186,14 +184,12 @@ final class CacheExtender {
             nearCache = features.nearCache(managerName, cacheContext.factory(), nearPattern);
         }
         if (!WriterParts.isCustom(cacheContext.writer())) {
-            return new LockstepCache(
-                    cache.getName(), cache.getCacheConfiguration(), cacheContext, nearCache, hasDatabaseCache);
+            return new LockstepCache(cache.getName(), cache.getCacheConfiguration(), cacheContext, nearCache);
         }
         return new CustomWriterCache(
                 cache,
                 cacheContext,
                 nearCache,
-                hasDatabaseCache,
                 () -> features.addLimitation(
                         property,
                         cache.getName(),
@@ -260,8 +256,8 @@ final class CacheExtender {
                                 .writer()
                         : cacheContext.writer(),
                 isCustom ? new WriterProbe(cacheContext.writer(), cacheContext.factory(), cache.getName()) : null,
-                () -> createOrdinaryCache(cache, nearPattern, /* hasDatabaseCache= */ true),
-                createOrdinaryCache(cache, null, /* hasDatabaseCache= */ true),
+                () -> createOrdinaryCache(cache, nearPattern),
+                createOrdinaryCache(cache, null),
                 managerName,
                 cacheContext.factory().lockstep(),
                 isTransactionAware,

@@ -34,11 +34,8 @@ final class CacheReport implements EffectiveSettings, SmartInitializingSingleton
         Map<String, String> ineffective = ineffectiveAtStart.obtain();
         for (String pattern : managers.features().databaseNames.patterns()) {
             String property = CacheNames.property(CacheFeatures.DATABASE_PREFIX, pattern);
-            // Fail only if Lockstep handles some cache manager (no inactive reason). With the auto-configured manager
-            // this is not fatal, for compatibility with earlier releases.
-            if (ineffective.containsKey(property)
-                    && managers.inactiveReason() == null
-                    && !managers.isAutoConfigured()) {
+            // Without any Redis cache manager, as with spring.cache.type=none in a test, no cache can be stale.
+            if (ineffective.containsKey(property) && managers.inactiveReason() == null) {
                 throw StartupFailures.of(property + " cannot take effect: " + ineffective.get(property));
             }
         }

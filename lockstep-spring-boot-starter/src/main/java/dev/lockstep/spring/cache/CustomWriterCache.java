@@ -32,21 +32,13 @@ final class CustomWriterCache extends LockstepCache {
     private final EntryWrites writes;
     /** Warns that the configured features do not apply to this cache. */
     private final Runnable warnUntracked;
-    /** Whether a lockstep-readthrough cache has the same name, and may store entries in a foreign format at these keys. */
-    private final boolean hasDatabaseCache;
 
     /** Whether the writer needs the server for a hit, for example to extend the expiry. */
     private volatile boolean needsServer;
 
-    CustomWriterCache(
-            RedisCache original,
-            Context context,
-            @Nullable NearValues near,
-            boolean hasDatabaseCache,
-            Runnable warnUntracked) {
-        super(original.getName(), original.getCacheConfiguration(), context, near, hasDatabaseCache);
+    CustomWriterCache(RedisCache original, Context context, @Nullable NearValues near, Runnable warnUntracked) {
+        super(original.getName(), original.getCacheConfiguration(), context, near);
         this.original = original;
-        this.hasDatabaseCache = hasDatabaseCache;
         this.probe = new WriterProbe(context.writer(), context.factory(), original.getName());
         this.outages = context.outages();
         this.writes = context.writes();
@@ -128,7 +120,7 @@ final class CustomWriterCache extends LockstepCache {
         return route.storedKey == null ? command.send(null) : outages.read(route.storedKey, command);
     }
 
-    /** The writer decides how loads are synchronized, unless Redis is unreachable or the entry may have a foreign format. */
+    /** The writer decides how loads are synchronized, unless Redis is unreachable. */
     @Override
     @SuppressWarnings("unchecked")
     public <T> @Nullable T get(Object key, Callable<T> loader) {
@@ -138,7 +130,7 @@ final class CustomWriterCache extends LockstepCache {
         }
         Route route = routeOf(key);
         boolean isUnavailable = route.storedKey != null && outages.isUnavailable(route.storedKey);
-        if (route.isTracked && (hasDatabaseCache || isUnavailable)) {
+        if (route.isTracked && isUnavailable) {
             return super.get(key, loader);
         }
         T value = isUnavailable ? ValueLoaders.call(key, loader) : loadThroughWriter(key, loader);
@@ -168,18 +160,12 @@ final class CustomWriterCache extends LockstepCache {
     @Override
     public CompletableFuture<ValueWrapper> retrieve(Object key) {
         Route route = routeOf(key);
-        if (route.isTracked && hasDatabaseCache) { // only the superclass recognises an entry in a foreign format
-            return super.retrieve(key);
-        }
         return leaveThreadOnMiss(read(route, CacheCommand.async(() -> original.retrieve(key))));
     }
 
     @Override
     public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
         Route route = routeOf(key);
-        if (route.isTracked && hasDatabaseCache) {
-            return super.retrieve(key, loader);
-        }
         if (route.storedKey != null && outages.tryBypassRead(route.storedKey)) {
             return loader.get();
         }

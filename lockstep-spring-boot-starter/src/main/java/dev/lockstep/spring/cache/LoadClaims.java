@@ -35,9 +35,8 @@ final class LoadClaims {
 
     private static final byte[] HOLDER_PREFIX_BYTES = HOLDER_PREFIX.getBytes(StandardCharsets.US_ASCII);
 
-    /** The process, a counter and the {@link CallPath}. Earlier releases write no prefix, or no path. */
-    private static final Pattern HOLDER_ID =
-            Pattern.compile("(?:" + HOLDER_PREFIX + ")?[0-9a-f-]{36}/\\d+(?:/(-?\\d+))?");
+    /** The process, a counter and the {@link CallPath}. */
+    private static final Pattern HOLDER_ID = Pattern.compile(HOLDER_PREFIX + "[0-9a-f-]{36}/\\d+/(-?\\d+)");
 
     private static final long CLAIM_TTL_MILLIS = 3000;
     private static final long RENEWAL_MILLIS = 1000;
@@ -151,8 +150,7 @@ final class LoadClaims {
             if (!Arrays.equals(holder, awaitedHolder) || !id.matches()) {
                 return false;
             }
-            return id.group(1) == null
-                    || id.group(1).equals(callPath)
+            return id.group(1).equals(callPath)
                     || nanoClock.getAsLong() - createdAtNanos < CallPath.MAX_WAIT_FOR_OTHER.toNanos();
         }
 

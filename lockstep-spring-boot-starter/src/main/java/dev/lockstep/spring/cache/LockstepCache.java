@@ -63,24 +63,16 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     private final PendingClears pendingClears;
     private final boolean ownsDatabase;
     private final @Nullable NearValues near;
-    private final boolean hasDatabaseCache;
     private final RecentMisses recentMisses = new RecentMisses();
     private final PendingChanges pendingChanges = new PendingChanges();
 
-    /** Set {@code hasDatabaseCache} if a lockstep-readthrough cache of the same name may write its own format to these keys. */
-    LockstepCache(
-            String cacheName,
-            RedisCacheConfiguration configuration,
-            Context context,
-            @Nullable NearValues near,
-            boolean hasDatabaseCache) {
+    LockstepCache(String cacheName, RedisCacheConfiguration configuration, Context context, @Nullable NearValues near) {
         super(cacheName, context.writer(), configuration);
         this.context = context;
         this.outages = context.outages();
         this.pendingClears = outages.pendingClears();
         this.ownsDatabase = context.databaseOwners().match(cacheName, /* ignoreOptions= */ true) != null;
         this.near = near;
-        this.hasDatabaseCache = hasDatabaseCache;
     }
 
     byte[] redisKeyOf(Object key) {
@@ -94,16 +86,10 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
                 this, CacheScope.textOf(serializeCacheKey(pattern)), ownsDatabase || !pattern.equals("*"));
     }
 
-    private boolean isOwnFormat(byte[] stored) {
-        return !LoadClaims.isClaim(stored)
-                && !DatabaseEntries.isValueOrClaim(stored)
-                && !(DatabaseEntries.mayBeGuardValue(stored) && hasDatabaseCache);
-    }
-
-    /** Treats a load claim, or an entry in the format of a database cache (lockstep-readthrough), as a miss. */
+    /** Treats a load claim as a miss. */
     @Override
     protected @Nullable Object deserializeCacheValue(byte[] value) {
-        return isOwnFormat(value) ? super.deserializeCacheValue(value) : null;
+        return LoadClaims.isClaim(value) ? null : super.deserializeCacheValue(value);
     }
 
     @Override
@@ -332,7 +318,8 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
     }
 
     private CompletableFuture<SharedLoads.LoadTicket> acquire(byte[] redisKey, CallPath path) {
-        return context.loads().acquire(redisKey, path.id(), this::isOwnFormat, outages.isUnavailable(redisKey));
+        return context.loads()
+                .acquire(redisKey, path.id(), stored -> !LoadClaims.isClaim(stored), outages.isUnavailable(redisKey));
     }
 
     private boolean stillMapsTo(Object key, byte[] redisKey) {
@@ -429,7 +416,7 @@ sealed class LockstepCache extends RedisCache implements DeferredEvictions permi
                 Objects::isNull);
         boolean isBeingCleared = pendingClears.coversKey(redisKey);
         byte[] existing = CacheCommand.resultOf(put.send(null));
-        if (existing != null && (isBeingCleared || !isOwnFormat(existing))) {
+        if (existing != null && (isBeingCleared || LoadClaims.isClaim(existing))) {
             CacheCommand.resultOf(removal(redisKey, true).send(null));
             existing = CacheCommand.resultOf(put.send(null));
         }

@@ -18,11 +18,7 @@ public record LockstepCacheProperties(
         @DefaultValue Map<String, NearCache> nearCache,
         @DefaultValue Caching caching) {
 
-    /**
-     * What a cache does when Redis cannot be reached.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** What a cache does when Redis cannot be reached. */
     public enum OnFailure {
         /** Values are loaded as if they were not there. */
         LOAD,

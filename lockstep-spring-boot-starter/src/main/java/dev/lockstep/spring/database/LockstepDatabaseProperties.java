@@ -5,7 +5,6 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
-import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.util.unit.DataSize;
 
@@ -22,19 +21,7 @@ public record LockstepDatabaseProperties(
         @DefaultValue Common database,
         @DefaultValue Follow follow) {
 
-    @ConstructorBinding
-    public LockstepDatabaseProperties {}
-
-    /** Uses the default settings for following the database's log. */
-    public LockstepDatabaseProperties(Map<String, Named> cache, Common database) {
-        this(cache, database, new Follow(Duration.ofSeconds(10), null, null, null));
-    }
-
-    /**
-     * The consistency level of a cache relative to its database.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** The consistency level of a cache relative to its database. */
     public enum Level {
         /** After a commit, no read returns a value from before that commit. */
         NEVER_OLDER,
@@ -49,23 +36,7 @@ public record LockstepDatabaseProperties(
         NONE
     }
 
-    /**
-     * Where a database cache keeps its values in Redis.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
-    public enum KeyLayout {
-        /** Under the cache's prefix, with one colon: {@code prices:17}. Spring's own cache may use the same key. */
-        SHARED,
-        /** Apart from Spring's keys: {@code prices:~v2:17}. */
-        SEPARATE
-    }
-
-    /**
-     * When {@code Cache.put} stores a value after its thread has missed the key.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** When {@code Cache.put} stores a value after its thread has missed the key. */
     public enum FillOnPut {
         /** Never. Also written as false. */
         OFF,
@@ -83,8 +54,6 @@ public record LockstepDatabaseProperties(
      * @param rollout Whether some processes may still run this cache in "prepare" mode or as a plain Spring cache. True by default with follow=auto.
      * @param replicas Whether a never-older cache returns a value read from a replica if no primary is available, instead of throwing.
      * @param follow Evicts entries based on the database change log: auto for whatever each method reads, or rules such as product(id). Implies never-older.
-     * @param keyLayout Layout of the cache's keys in Redis: shared by default, and separate with follow=auto. Change it only while all processes evict both layouts.
-     * @param layoutRollout Whether evictions cover both key layouts, as they also do in "prepare" mode and with rollout=true.
      * @param fillOnPut Whether Cache.put stores a value that its thread has loaded after a miss of Cache.get, instead of evicting.
      * @param strict Whether a value is cached only if Lockstep observed the queries that loaded it, in the DataSource's default schema.
      * @param staleIfError How long a never-older cache returns cached values while its database cannot be reached.
@@ -95,13 +64,11 @@ public record LockstepDatabaseProperties(
     public record Named(
             @Nullable Level database,
             @Nullable String dataSource,
-            boolean rollout,
-            boolean replicas,
-            List<String> follow,
-            KeyLayout keyLayout,
-            boolean layoutRollout,
-            FillOnPut fillOnPut,
-            boolean strict,
+            @Nullable Boolean rollout,
+            @DefaultValue("false") boolean replicas,
+            @DefaultValue List<String> follow,
+            @DefaultValue("off") FillOnPut fillOnPut,
+            @DefaultValue("false") boolean strict,
             @Nullable Duration staleIfError,
             @Nullable Duration waitForOthers) {
 
@@ -110,32 +77,9 @@ public record LockstepDatabaseProperties(
             database = database == null && !follow.isEmpty() ? Level.NEVER_OLDER : database;
         }
 
-        /** With null for the settings whose default depends on {@code follow}. */
-        @ConstructorBinding
-        public Named(
-                @Nullable Level database,
-                @Nullable String dataSource,
-                @Nullable Boolean rollout,
-                @DefaultValue("false") boolean replicas,
-                @DefaultValue List<String> follow,
-                @Nullable KeyLayout keyLayout,
-                @DefaultValue("false") boolean layoutRollout,
-                @DefaultValue("off") FillOnPut fillOnPut,
-                @DefaultValue("false") boolean strict,
-                @Nullable Duration staleIfError,
-                @Nullable Duration waitForOthers) {
-            this(
-                    database,
-                    dataSource,
-                    rollout == null ? isAuto(follow) : rollout.booleanValue(),
-                    replicas,
-                    follow,
-                    keyLayout != null ? keyLayout : isAuto(follow) ? KeyLayout.SEPARATE : KeyLayout.SHARED,
-                    layoutRollout,
-                    fillOnPut,
-                    strict,
-                    staleIfError,
-                    waitForOthers);
+        /** Whether evictions must also remove the entries of Spring's own cache. */
+        public boolean isRollingOut() {
+            return rollout == null ? isAuto(follow) : rollout;
         }
 
         private static boolean isAuto(List<String> follow) {
@@ -145,51 +89,6 @@ public record LockstepDatabaseProperties(
         /** Whether the cache follows whatever its methods read. */
         public boolean followsAuto() {
             return isAuto(follow) && database != Level.PREPARE && database != Level.NONE;
-        }
-
-        /** Without stale-if-error and wait-for-others. */
-        public Named(
-                @Nullable Level database,
-                @Nullable String dataSource,
-                boolean rollout,
-                boolean replicas,
-                List<String> follow,
-                KeyLayout keyLayout,
-                boolean layoutRollout,
-                FillOnPut fillOnPut,
-                boolean strict) {
-            this(
-                    database,
-                    dataSource,
-                    rollout,
-                    replicas,
-                    follow,
-                    keyLayout,
-                    layoutRollout,
-                    fillOnPut,
-                    strict,
-                    null,
-                    null);
-        }
-
-        /** With the shared key layout. */
-        public Named(
-                @Nullable Level database,
-                @Nullable String dataSource,
-                boolean rollout,
-                boolean replicas,
-                List<String> follow) {
-            this(database, dataSource, rollout, replicas, follow, KeyLayout.SHARED, false, FillOnPut.OFF, false);
-        }
-
-        /** Follows no table. */
-        public Named(@Nullable Level database, @Nullable String dataSource, boolean rollout, boolean replicas) {
-            this(database, dataSource, rollout, replicas, List.of());
-        }
-
-        /** Uses {@code replicas = false}, and follows no table. */
-        public Named(@Nullable Level database, @Nullable String dataSource, boolean rollout) {
-            this(database, dataSource, rollout, false);
         }
     }
 
@@ -220,36 +119,9 @@ public record LockstepDatabaseProperties(
             @DefaultValue List<String> tables,
             @DefaultValue Map<String, FollowedDataSource> dataSource) {
 
-        @ConstructorBinding
         public Follow {
             tables = List.copyOf(tables);
             dataSource = Map.copyOf(dataSource);
-        }
-
-        /** With the same settings for every DataSource. */
-        public Follow(
-                Duration bound,
-                @Nullable String url,
-                @Nullable String username,
-                @Nullable String password,
-                DataSize maxSlotWalSize,
-                List<String> tables) {
-            this(bound, url, username, password, maxSlotWalSize, tables, Map.of());
-        }
-
-        /** With the default tables. */
-        public Follow(
-                Duration bound,
-                @Nullable String url,
-                @Nullable String username,
-                @Nullable String password,
-                DataSize maxSlotWalSize) {
-            this(bound, url, username, password, maxSlotWalSize, List.of());
-        }
-
-        /** With the default WAL limit. */
-        public Follow(Duration bound, @Nullable String url, @Nullable String username, @Nullable String password) {
-            this(bound, url, username, password, DataSize.ofGigabytes(1));
         }
 
         /** Omits the password, and the URL, which may also contain a password. */

@@ -4,7 +4,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.Cache;
 
-/** Runs the loader of {@code Cache.get(key, loader)}. Spring Data 3.3's {@code loadCacheValue} would also store the value, even after an eviction. */
+/** Runs the loader of {@code Cache.get(key, loader)}. */
 public final class ValueLoaders {
     private ValueLoaders() {}
 

@@ -383,8 +383,13 @@ class CachesIT {
     @Test
     void aPodThatDiedWhileItLoadedIsNotWaitedForForLong() {
         shop().run(application -> {
-            // What a pod of an earlier release leaves behind.
-            redis.primary().command("SET", "prices::apple~load", UUID.randomUUID() + "/1", "PX", "3000");
+            redis.primary()
+                    .command(
+                            "SET",
+                            "prices::apple~load",
+                            "lockstep-load-claim:" + UUID.randomUUID() + "/1/7",
+                            "PX",
+                            "3000");
             long began = System.nanoTime();
             assertThat(application.getBean(Products.class).priceOnce("apple")).isEqualTo("1.00");
             assertThat(Duration.ofNanos(System.nanoTime() - began))

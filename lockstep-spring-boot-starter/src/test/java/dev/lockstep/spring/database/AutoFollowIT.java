@@ -233,7 +233,7 @@ class AutoFollowIT {
 
     @Test
     void aRunningDatabaseCacheChangesToAutoAndStaysNeverOlder() {
-        try (ConfigurableApplicationContext shop = start("lockstep.cache.prices.key-layout=shared");
+        try (ConfigurableApplicationContext shop = start();
                 ConfigurableApplicationContext old =
                         Shop.start(redis, database, Shop.class, "lockstep.cache.prices.database=never-older")) {
             List<Shop.Prices> pods = List.of(old.getBean(Shop.Prices.class), shop.getBean(Shop.Prices.class));

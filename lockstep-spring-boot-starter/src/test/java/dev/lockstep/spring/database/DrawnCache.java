@@ -21,7 +21,6 @@ record DrawnCache(
         Kind kind,
         KeyScheme scheme,
         ManagerKind manager,
-        boolean separate,
         Values values,
         Expiry expiry,
         boolean allowsNull,
@@ -93,7 +92,6 @@ record DrawnCache(
                 scheme,
                 ManagerKind.values()[
                         Math.floorMod(pair + scheme.ordinal() + seed / PAIRS, ManagerKind.values().length)],
-                random.nextBoolean(),
                 Values.values()[random.nextInt(Values.values().length)],
                 Expiry.values()[random.nextInt(Expiry.values().length)],
                 random.nextBoolean(),
@@ -123,8 +121,7 @@ record DrawnCache(
     }
 
     Stream<String> properties() {
-        String layout = separate && kind.properties.startsWith("cache.") ? " cache.NAME.key-layout=separate" : "";
-        return Stream.of((kind.properties + layout).split(" "))
+        return Stream.of(kind.properties.split(" "))
                 .filter(property -> !property.isEmpty())
                 .map(property -> "lockstep."
                         + property.replace(

@@ -237,8 +237,8 @@ class ManualCachingIT {
     void aMissWithoutAPutGivesItsClaimBack() {
         var commands = shop.getBean(Lockstep.class).primary().sync();
         assertThat(cache.get(10)).isNull();
-        assertThat(commands.exists("prices:10")).isOne();
-        await().until(() -> commands.exists("prices:10") == 0);
+        assertThat(commands.exists("prices:~v2:10")).isOne();
+        await().until(() -> commands.exists("prices:~v2:10") == 0);
     }
 
     @ParameterizedTest

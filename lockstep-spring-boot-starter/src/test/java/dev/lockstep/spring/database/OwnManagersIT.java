@@ -281,7 +281,7 @@ class OwnManagersIT {
         shop(encoding, NEAR).run(shop -> {
             Cache names = Shop.cache(shop, "names");
             names.put("k-1", "v");
-            assertThat(shop.getBean(Lockstep.class).primary().sync().get("names:k-1"))
+            assertThat(shop.getBean(Lockstep.class).primary().sync().get("names:~v2:k-1"))
                     .isBase64();
             awaitNearHit(shop, names, "k-1", "v");
             names.evict("k-*");
@@ -361,7 +361,7 @@ class OwnManagersIT {
                             1,
                             () -> shop.getBean(Shop.Prices.class).of(1));
                     Shop.fill(cache, "k-1", () -> cache.get("k-1", () -> "plain"));
-                    assertThat(shop.getBean(Lockstep.class).primary().sync().get("text:k-1"))
+                    assertThat(shop.getBean(Lockstep.class).primary().sync().get("text:~v2:k-1"))
                             .endsWith("=plain");
                     cache.evict("k-*");
                     assertThat(cache.get("k-1")).isNull();

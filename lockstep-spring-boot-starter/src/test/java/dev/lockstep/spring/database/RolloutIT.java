@@ -3,12 +3,9 @@ package dev.lockstep.spring.database;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.spring.Tenant;
-import java.math.BigDecimal;
-import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -18,7 +15,6 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.cache.Cache;
 import org.springframework.context.ConfigurableApplicationContext;
 
 /** Processes of an old and a new release beside one another, on the way from Spring's own cache to one that is never older. */
@@ -30,7 +26,6 @@ class RolloutIT {
     private static final String PREPARE = "lockstep.cache.prices.database=prepare";
     private static final String LEVEL = "lockstep.cache.prices.database=never-older";
     private static final String ROLLOUT = "lockstep.cache.prices.rollout=true";
-    private static final String SEPARATE = "lockstep.cache.prices.key-layout=separate";
     private static final String[] NEVER_OLDER = {LEVEL, ROLLOUT};
 
     private static LocalDeployment redis;
@@ -110,62 +105,29 @@ class RolloutIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"one:NAME:", "TENANT:NAME:"})
-    void theSeparateLayoutWorksBesideEachStepAndBesidePlainSpring(String prefix) {
+    void aPrefixWithOneColonWorksBesideEachStepAndBesidePlainSpring(String prefix) {
         try (var plain = ComputedPrefix.start(redis, database, prefix, "lockstep.enabled=false");
                 var ordinary = ComputedPrefix.start(redis, database, prefix);
                 var preparing = ComputedPrefix.start(redis, database, prefix, PREPARE);
-                var separate = ComputedPrefix.start(redis, database, prefix, LEVEL, ROLLOUT, SEPARATE);
-                var shared = ComputedPrefix.start(
-                        redis, database, prefix, LEVEL, "lockstep.cache.prices.layout-rollout=true")) {
+                var rollingOut = ComputedPrefix.start(redis, database, prefix, LEVEL, ROLLOUT);
+                var finished = ComputedPrefix.start(redis, database, prefix, LEVEL)) {
             Tenant.run("a", () -> {
                 agree(ordinary, preparing, 11); // not the plain pod: Spring Data 4 evicts asynchronously
-                agree(preparing, separate, 12);
-                agree(separate, preparing, 13);
-                agree(shared, separate, 14);
-                agree(separate, shared, 15);
+                agree(preparing, rollingOut, 12);
+                agree(rollingOut, preparing, 13);
+                agree(finished, rollingOut, 14);
+                agree(rollingOut, finished, 15);
 
-                Shop.Prices updated = separate.getBean(Shop.Prices.class);
-                Shop.fill(Shop.cache(separate, "prices"), 16, () -> updated.of(16));
+                Shop.Prices updated = rollingOut.getBean(Shop.Prices.class);
+                Shop.fill(Shop.cache(rollingOut, "prices"), 16, () -> updated.of(16));
                 assertThat(plain.getBean(Shop.Prices.class).of(16)).isEqualTo(updated.loadDirectly(16));
                 await().pollInSameThread()
                         .until(() -> Shop.cache(plain, "prices").get(16) != null);
-                Shop.cache(shared, "prices").clear();
+                Shop.cache(finished, "prices").clear();
                 assertThat(Shop.cache(plain, "prices").get(16))
-                        .as("a layout rollout spares Spring's keys")
+                        .as("after the rollout, Spring's keys are left alone")
                         .isNotNull();
             });
-        }
-    }
-
-    @ParameterizedTest
-    @ValueSource(strings = {"never-older", "soon-equal"})
-    void underSharedKeysAPreparingPodNeverReadsTheOtherFormat(String level) {
-        String prefix = level + ":NAME:";
-        try (var preparing = ComputedPrefix.start(redis, database, prefix, PREPARE);
-                var updated = ComputedPrefix.start(
-                        redis, database, prefix, "lockstep.cache.prices.database=" + level, ROLLOUT)) {
-            Cache springs = Shop.cache(preparing, "prices");
-            Cache ours = Shop.cache(updated, "prices");
-            for (Object key : List.of(17, new BigDecimal("1.50"))) {
-                Shop.fill(
-                        ours,
-                        key,
-                        () -> ours.get(key, () -> {
-                            assertThat(springs.get(key)).as("beside a claim").isNull();
-                            return "value";
-                        }));
-                assertThat(springs.get(key)).isNull();
-                assertThat(springs.get(key, () -> "loaded")).isEqualTo("loaded");
-            }
-            Shop.fill(ours, 18, () -> ours.get(18, () -> "value"));
-            assertThat(updated.getBean(Lockstep.class).primary().sync().get(level + ":prices:18"))
-                    .as("the key that earlier releases evict")
-                    .startsWith("V");
-            try (var ordinary = ComputedPrefix.start(redis, database, prefix)) {
-                Cache cache = Shop.cache(ordinary, "prices");
-                assertThat(cache.putIfAbsent(18, "put")).isNull();
-                assertThat(cache.get(18, String.class)).isEqualTo("put");
-            }
         }
     }
 

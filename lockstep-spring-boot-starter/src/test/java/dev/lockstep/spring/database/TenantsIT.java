@@ -191,8 +191,7 @@ class TenantsIT {
     @Tag("long")
     @Test
     void keysThatTheSerializerFoldsAreOneEntry() {
-        try (ConfigurableApplicationContext folding =
-                pod("lower-case=true", "lockstep.cache.prices.key-layout=separate")) {
+        try (ConfigurableApplicationContext folding = pod("lower-case=true")) {
             Cache cache = Shop.cache(folding, "prices");
             fill(cache, "a", "Ann");
             assertThat(cached(cache, "a", "ann")).isEqualTo("of a");

@@ -9,7 +9,7 @@ import dev.lockstep.readthrough.internal.follow.FollowedCache;
 import dev.lockstep.readthrough.internal.follow.FollowerSupervisor;
 import dev.lockstep.readthrough.internal.follow.Planner;
 import dev.lockstep.readthrough.internal.follow.TokenKeeper;
-import dev.lockstep.readthrough.internal.format.Payload;
+import dev.lockstep.readthrough.internal.format.PayloadHeader;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.gate.MultiSchemaGate;
 import dev.lockstep.readthrough.internal.gate.OutageDetector;
@@ -20,7 +20,6 @@ import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.protocol.OpenGate;
 import dev.lockstep.readthrough.internal.protocol.StaleIfError;
-import dev.lockstep.readthrough.internal.read.LegacyKeyGuard;
 import dev.lockstep.readthrough.internal.read.LoadExecutor;
 import dev.lockstep.readthrough.internal.read.NearValues;
 import dev.lockstep.readthrough.internal.read.ReadExecutor;
@@ -145,7 +144,7 @@ public final class CacheFactory {
         Gate gate = selectGate(databaseGate, keyspace, entries);
         Warnings warnings = new Warnings();
         Refreshes<K, V> refreshes = new Refreshes<>(spec, gate, entries, loads, timeAndRandom, refreshExecutor);
-        NearValues<K, V> near = createNearCache(keyspace, spec, gate, refreshes, entries, databaseGate);
+        NearValues<K, V> near = createNearCache(keyspace, spec, gate, refreshes, databaseGate);
         UnresponsiveShards shards = new UnresponsiveShards(this::shardOfSlot, entries::get, timeAndRandom.nanoClock());
         ReadExecutor<K, V> reads = new ReadExecutor<>(
                 keyspace,
@@ -162,7 +161,8 @@ public final class CacheFactory {
                 // After each hit in Redis: reload the value if it expires soon, and fetch it into the near
                 // (in-process) cache.
                 (hitKeyspace, key, payload) -> {
-                    refreshes.onHit(hitKeyspace, key, Payload.refreshAtMillis(payload));
+                    refreshes.onHit(
+                            hitKeyspace, key, PayloadHeader.parse(payload).refreshAtMillis());
                     if (near != null) {
                         near.prefetch(hitKeyspace, key);
                     }
@@ -283,7 +283,6 @@ public final class CacheFactory {
             CacheConfig<V> spec,
             Gate gate,
             Refreshes<K, V> refreshes,
-            RedisEntries entries,
             @Nullable DatabaseGate databaseGate)
             throws SQLException {
         CacheConfig.NearSpec nearSpec = spec.near();
@@ -298,15 +297,8 @@ public final class CacheFactory {
         if (nearSpec == null) {
             return null;
         }
-        // The LegacyKeyGuard detects deletions by processes of Lockstep's first release, which names some keys
-        // differently.
         NearValues<K, V> near = new NearValues<>(
-                keyspace,
-                spec,
-                gate,
-                refreshes,
-                new LegacyKeyGuard(spec, entries),
-                redis.primary().within(RedisEntries.READ_TIMEOUT));
+                keyspace, spec, gate, refreshes, redis.primary().within(RedisEntries.READ_TIMEOUT));
         nearCaches.add(near);
         return near;
     }

@@ -96,7 +96,7 @@ public final class FollowedCache {
         this.bound = followSpec.bound();
         this.nanoClock = nanoClock;
         List<String> normalizedRules = rules.stream().map(Rule::normalized).toList();
-        String namespace = keyspace.namespace().equals(keyspace.toString()) ? "" : " " + keyspace.namespace();
+        String namespace = " " + (isAuto ? keyspace.namespace() : keyspace.prefix());
         // Stale reads retire the tokens for their own time, so caches share tokens only if that is equal.
         String staleness = isAuto ? " " + config.staleIfErrorNanos() : "";
         configDigest =

@@ -246,7 +246,7 @@ final class Follower {
                             + ") than the one the cache uses; retrying. This is normal just after a database restart or"
                             + " switchover. If it persists, check the URL in lockstep.follow.url or CachedDatabase.followAs");
         }
-        GateState gate = GateState.parse(GateTable.stripServerTag(gateReply.state()));
+        GateState gate = GateTable.parse(gateReply.state());
         Map<EpochKey, Long> redisTimesMillis = new HashMap<>();
         for (RedisKey generationKey : proofKeys) {
             GateState.SlotEpoch epoch = gate.epochAt(generationKey.slot());

@@ -23,7 +23,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -35,9 +34,6 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Entries also carry the <em>proof token</em>, which expires within the staleness bound unless a follower extends it. Its key has a hash
  * of the rules and column kinds, so only a follower that computes the same names extends it.
- *
- * <p>A <em>legacy-compatible</em> cache has only rules that the followers of every release understand. There, an entry under a canonical key carries
- * none of these tokens, and the generation tokens of the default namespace serve as its proof.
  */
 public final class FollowerTokens implements Tokens {
     /** A key that may mean more rows depends on the whole table. */
@@ -62,7 +58,6 @@ public final class FollowerTokens implements Tokens {
     private final String keyPrefix;
     private final String encodedCatalog;
     private final RedisKey statusKey;
-    private final boolean isLegacyCompatible;
     private final GenerationPolicy longLived;
     private final GenerationPolicy rowPolicy;
     private final ParentToken proof;
@@ -80,11 +75,9 @@ public final class FollowerTokens implements Tokens {
     FollowerTokens(Keyspace root, CacheConfig<?> config, String configDigest, List<Rule> rules, KeyCatalog catalog) {
         List<List<KeyKind>> kinds = catalog.kindsByRule();
         this.root = root;
-        keyPrefix = "lockstep:cache:" + root.namespace();
+        keyPrefix = "lockstep:cache:" + root.prefix();
         encodedCatalog = catalog.encode();
         statusKey = RedisKey.of("lockstep:cache:" + root + ":proof:" + configDigest);
-        isLegacyCompatible =
-                IntStream.range(0, rules.size()).allMatch(i -> RowNamer.isLegacyCompatible(rules.get(i), kinds.get(i)));
         longLived = GenerationPolicy.forExpiry(config.expiryMillis());
         rowPolicy = new GenerationPolicy("", config.maxLoadMillis());
         proof = new ParentToken(
@@ -123,18 +116,12 @@ public final class FollowerTokens implements Tokens {
 
     @Override
     public List<RedisKey> proofKeys() {
-        List<RedisKey> keys = new ArrayList<>(isLegacyCompatible ? root.generationKeys() : List.of());
-        keys.add(proof.key());
-        return keys;
+        return List.of(proof.key());
     }
 
     @Override
     public List<RedisKey> expiringKeys() {
-        List<RedisKey> keys = proofKeys();
-        if (unproven != null) {
-            keys.add(unproven.key());
-        }
-        return keys;
+        return unproven == null ? proofKeys() : List.of(proof.key(), unproven.key());
     }
 
     @Override
@@ -146,7 +133,7 @@ public final class FollowerTokens implements Tokens {
             cache.onCleared(clear.cause(), clear.detail());
         }
         changes.tablesByCache().getOrDefault(cache.name(), Set.of()).forEach(table -> keys.add(tableKey(table)));
-        changedKeys(changes).forEach(key -> Collections.addAll(keys, root.unnormalizedKey(key), rowKey(key)));
+        changedKeys(changes).forEach(key -> Collections.addAll(keys, root.valueKeyNamed(key), rowKey(key)));
         return keys;
     }
 
@@ -165,7 +152,7 @@ public final class FollowerTokens implements Tokens {
 
     /** The hash tag puts the token into the slot of the row's own entry, so that one command deletes both. */
     private RedisKey rowKey(String rowName) {
-        return RedisKey.of(keyPrefix + ":~row:{" + root.namespace() + ":" + rowName + "}");
+        return RedisKey.of(keyPrefix + ":~row:{" + root.prefix() + ":" + rowName + "}");
     }
 
     /** The rules that name rows, by table. */
@@ -181,9 +168,7 @@ public final class FollowerTokens implements Tokens {
     Keyspace keyspaceFor(Entry entry, @Nullable List<FollowRule> applicableRules) {
         Predicate<KeyRule> applies = rule -> applies(rule, applicableRules);
         List<ParentToken> tokens = rowTokensOf(entry, applies, table -> warnOfUnnamedKey(table, entry.prefix, applies));
-        return isLegacyCompatible && isInDefaultNamespace(entry) && tokens.isEmpty()
-                ? entry.keyspace
-                : entry.keyspace.withFollowerTokens(addProof(entry, tokens), longLived);
+        return entry.keyspace.withFollowerTokens(addProof(entry, tokens), longLived);
     }
 
     /** All tokens of an entry to which these rules apply. */
@@ -192,7 +177,7 @@ public final class FollowerTokens implements Tokens {
     }
 
     private boolean isInDefaultNamespace(Entry entry) {
-        return entry.keyspace.namespace().equals(root.namespace());
+        return entry.keyspace.prefix().equals(root.prefix());
     }
 
     /** For each table, the tokens of the entry's rows, or else that of the table. */

@@ -29,11 +29,8 @@ import org.jspecify.annotations.Nullable;
  * its key's structure. Such keys overwrite each other's entry, but never get each other's value.
  *
  * @param fingerprint that hash; empty if the name fully identifies the key
- * @param isNormalized whether the name differs from {@code toString()}. Writers of Lockstep's first release delete only the plain
- *     {@code toString()}, and would leave such an entry stale. False if that text contains an identity hash code, which no other process
- *     can reproduce anyway
  */
-public record KeyText(String name, String fingerprint, boolean isNormalized) {
+public record KeyText(String name, String fingerprint) {
 
     private static final int MAX_DEPTH = 32;
     /** By length first, so that numbers sort numerically. */
@@ -71,16 +68,14 @@ public record KeyText(String name, String fingerprint, boolean isNormalized) {
     public static KeyText of(Object key) {
         String text = key.toString();
         if (key instanceof String || key instanceof Integer || key instanceof Long || key instanceof UUID) {
-            return new KeyText(text, "", false);
+            return new KeyText(text, "");
         }
         if (isDefaultToString(key, text)) {
             throw unsupportedKeyError(key);
         }
         Part whole = toPart(key, text, Collections.newSetFromMap(new IdentityHashMap<>()));
         return new KeyText(
-                whole.name,
-                whole.structure.equals(lengthPrefixed(whole.name)) ? "" : Digest.of(whole.structure),
-                !whole.hasIdentityHash && !whole.name.equals(text));
+                whole.name, whole.structure.equals(lengthPrefixed(whole.name)) ? "" : Digest.of(whole.structure));
     }
 
     /**

@@ -1,5 +1,5 @@
 /**
- * Encodes keys and values for Redis. Other releases read the same bytes, so the formats must stay compatible. Not API.
+ * Encodes keys and values for Redis. A change that makes writers miss the keys of another build needs a new format number. Not API.
  */
 @NullMarked
 package dev.lockstep.readthrough.internal.format;

@@ -15,6 +15,7 @@ import dev.lockstep.readthrough.internal.protocol.GateDecision.ObservedShard;
 import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.protocol.NearLease;
+import dev.lockstep.readthrough.internal.protocol.RunningFormat;
 import dev.lockstep.readthrough.internal.support.Warnings;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Promise;
@@ -44,19 +45,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls and updates the <em>gate</em>: the row in {@code lockstep_gate} that records which Redis entries may be served. It protects
- * never-older caches, which must not return a value older than the last commit.
+ * Polls the gate on a dedicated connection, and keeps it in line with Redis' primaries, this process's leases and its format.
  *
- * <p>For each range of Redis slots, the row holds the primary's replication ID and a random <em>epoch ID</em>, which every cached entry
- * carries. A Redis failover may undo deletions, but it also changes the replication ID. The poll thread then writes the new replication ID
- * with a new epoch ID, which invalidates all entries of those slots. A writer that cannot reach Redis <em>closes</em> the slots instead, so
- * that readers use the database.
- *
- * <p>A <em>snapshot</em> is the row as last read; it expires after one second ({@code isValidAt}). The row itself needs a reset
- * ({@code !row.isValid()}) if it is new, or after a database crash or failover, which may have lost cached commits.
- *
- * <p>The row also holds <em>near-cache leases</em>: how long writers must wait for in-process caches to drop a deleted key. This class also
- * lets readers check whether a writer holds a key's database lock, in which case they must not cache the key.
+ * <p>After a Redis failover, the poll thread records the new replication ID with a new epoch ID. It <em>resets</em> a row that is not valid
+ * for this process, by new epoch IDs for all slots. Readers also use the connection to check whether a writer holds a key's lock.
  */
 public final class DatabaseGate implements Gate, AutoCloseable {
 
@@ -79,6 +71,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     private final WriterLocks locks;
     private final GateTable table;
     private final NearLeaseRequests leases;
+    private final FormatRoster formats;
     private final DedicatedConnection dedicatedConnection;
     /** Combines concurrent reads of the row. A read has no arguments, so the Boolean request is a dummy. */
     private final QueryBatcher<Boolean, GateRow> rowReadBatcher = new QueryBatcher<>(all -> readRow());
@@ -87,7 +80,6 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     private final RedisConflictDetector conflictDetector = new RedisConflictDetector();
     private final Warnings warnings = new Warnings();
     private final Semaphore wakeUp = new Semaphore(0);
-    private final Thread pollThread = new Thread(this::pollLoop, "lockstep-gate");
 
     private final GateSnapshots snapshots;
 
@@ -112,10 +104,21 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     public DatabaseGate(
             DataSource dataSource, Supplier<Topology> redisTopology, LongSupplier nanoClock, Supplier<String> uniqueIds)
             throws SQLException {
+        this(dataSource, redisTopology, nanoClock, uniqueIds, RunningFormat.CURRENT);
+    }
+
+    DatabaseGate(
+            DataSource dataSource,
+            Supplier<Topology> redisTopology,
+            LongSupplier nanoClock,
+            Supplier<String> uniqueIds,
+            int format)
+            throws SQLException {
         this.redisTopology = redisTopology;
         this.nanoClock = nanoClock;
         this.uniqueIds = uniqueIds;
         leases = new NearLeaseRequests(uniqueIds);
+        formats = new FormatRoster(format, uniqueIds);
         snapshots = new GateSnapshots(nanoClock);
         dedicatedConnection = new DedicatedConnection(dataSource);
         fastPollUntilNanos = nanoClock.getAsLong();
@@ -139,8 +142,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
             close();
             throw e;
         }
-        pollThread.setDaemon(true);
-        pollThread.start();
+        Thread.ofPlatform().name("lockstep-gate").daemon().start(this::pollLoop);
     }
 
     public Dialect dialect() {
@@ -326,6 +328,15 @@ public final class DatabaseGate implements Gate, AutoCloseable {
         }
     }
 
+    /**
+     * Returns a snapshot under which a writer may commit. After a long pause of this process, those of another format may have removed its
+     * own and resumed caching. It then joins again, which closes all slots.
+     */
+    public GateSnapshot rejoinIfRemoved(GateSnapshot snapshot) throws SQLException {
+        GateState state = snapshot.state();
+        return state.formats().isEmpty() || formats.isListedIn(state) ? snapshot : update(GateSnapshot::state);
+    }
+
     /** Disables caching for the shards of these slots, on behalf of a writer that cannot reach them. */
     public GateSnapshot closeSlots(Collection<Integer> slots) throws SQLException {
         AtomicBoolean warned = new AtomicBoolean(); // the change is tried again while a transaction holds the row
@@ -371,21 +382,17 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     /** Resets the row if necessary, and applies the decision. Returns empty if a transaction holds the row's lock. */
     private Optional<GateSnapshot> tryUpdate(Connection connection, Function<GateSnapshot, GateState> decision)
             throws SQLException {
-        // Check whether MySQL has the optional table lockstep_alive. If so, emptying it requests a reset.
-        table.detectAliveTable(connection);
         while (true) {
             GateRow row = readRow(connection);
             GateSnapshot snapshot = row.isValid() ? snapshots.forReaders() : null;
-            GateState next = snapshot == null
-                    ? resetState(connection, GateSnapshots.parse(row.state()))
-                    : decision.apply(snapshot);
+            GateState next = snapshot == null ? resetState(row.state()) : decision.apply(snapshot);
             if (snapshot != null && next.equals(snapshot.state())) {
                 return Optional.of(snapshot);
             }
             if (table.isRowLocked(connection)) {
                 return Optional.empty();
             }
-            table.compareAndSet(connection, row, next.serialize());
+            table.compareAndSet(connection, row, next);
         }
     }
 
@@ -395,7 +402,8 @@ public final class DatabaseGate implements Gate, AutoCloseable {
 
     private GateRow readRow(Connection connection) throws SQLException {
         long queriedAtNanos = nanoClock.getAsLong();
-        GateRow row = readAtPrimary(connection, queriedAtNanos);
+        GateRow read = readAtPrimary(connection, queriedAtNanos);
+        GateRow row = formats.isListedIn(read.state()) ? read : read.invalid();
         snapshots.update(row, queriedAtNanos);
         return row;
     }
@@ -422,6 +430,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
 
     /** The desired state: the current replication IDs of Redis, and the leases that this process needs or suspends. */
     private GateState nextState(GateSnapshot snapshot) {
+        if (snapshot.state().hasSeveralFormats()) {
+            return formats.renew(snapshot, nanoClock.getAsLong());
+        }
         List<ObservedShard> shards = observeShards();
         GateState next = GateDecision.nextState(snapshot, shards, nanoClock.getAsLong(), uniqueIds.get());
         if (!next.equals(snapshot.state())
@@ -436,17 +447,12 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     /** The state after a reset: new epoch IDs for all slots. No process trusts the old state, so no delay is needed. */
-    private GateState resetState(Connection connection, GateState old) throws SQLException {
+    private GateState resetState(GateState old) {
         GateState state = old.withNewEpoch(uniqueIds.get());
         for (ObservedShard shard : observeShards()) {
             state = state.withReplicationId(shard.slots(), shard.replicationId(), uniqueIds.get());
         }
-        // Lockstep's first release (legacy) names some keys differently. These "normalized" keys are cached only under
-        // the flag NO_LEGACY_PROCESSES, stored as a dummy lease so that a starting legacy process erases it. Keep the
-        // flag if it is set. Set it in a new row, unless a legacy process could start without erasing it.
-        boolean noLegacyProcesses = old.allowsNormalizedKeys()
-                || (old.equals(GateState.INITIAL) && !table.mayHideLegacyProcess(connection));
-        return noLegacyProcesses ? state.withLease(NearLease.NO_LEGACY_PROCESSES) : state;
+        return formats.join(state);
     }
 
     private List<ObservedShard> observeShards() {
@@ -484,12 +490,13 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                     dedicatedConnection.discard();
                 }
                 boolean opened = dedicatedConnection.open();
-                update(this::nextState);
+                GateSnapshot snapshot = update(this::nextState);
                 if (opened) {
                     log.debug("Reconnected to the database at {}", primaryTracker.primaryServer());
                     dedicatedConnection.use(primaryVerifier::detectReadWriteSplit);
                 }
                 databaseResponsive = true;
+                formats.afterPoll(snapshot, this::findFreeLocks, nanoClock.getAsLong());
                 if (failed) {
                     log.debug("The table lockstep_gate can be read again");
                 }

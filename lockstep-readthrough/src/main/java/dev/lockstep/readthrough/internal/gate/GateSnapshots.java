@@ -1,18 +1,16 @@
 package dev.lockstep.readthrough.internal.gate;
 
-import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.internal.jdbc.GateRow;
-import dev.lockstep.readthrough.internal.jdbc.GateTable;
 import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.protocol.GateState;
-import java.util.Map;
+import dev.lockstep.readthrough.internal.protocol.GateText;
 import java.util.Objects;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What this process last knew of the gate, the database row that records which Redis entries are valid. Thread-safe. */
+/** What this process last knew of the gate. Thread-safe. */
 public final class GateSnapshots {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseGate.class);
@@ -23,8 +21,6 @@ public final class GateSnapshots {
     private volatile @Nullable GateSnapshot readerSnapshot;
     /** The snapshot for writers, from any row. That is safe, since a reset assigns new epoch IDs before any reader uses the row. */
     private volatile @Nullable GateSnapshot writerSnapshot;
-    /** The row text last parsed for a writer, and its result. The text usually stays the same for hours. */
-    private volatile Map.Entry<String, GateState> lastParsed = Map.entry("", GateState.INITIAL);
 
     private volatile long revokedAtNanos;
 
@@ -66,9 +62,9 @@ public final class GateSnapshots {
     }
 
     /** Records a row that the dedicated connection has read. */
-    void update(GateRow row, long queriedAtNanos) throws DatabaseException {
+    void update(GateRow row, long queriedAtNanos) {
         if (row.isValid()) {
-            update(parse(row.state()), row.version(), queriedAtNanos);
+            update(row.state(), row.version(), queriedAtNanos);
         } else if (writerSnapshot != null) {
             revokeStaleReads();
             updateForWriter(row.version(), row.state(), queriedAtNanos);
@@ -86,7 +82,7 @@ public final class GateSnapshots {
             log.debug(
                     "Loaded version {} of the cache state from the table lockstep_gate: {}",
                     version,
-                    after.state().serialize());
+                    GateText.format(after.state()));
         }
         writerSnapshot = before == null ? after : forWriters().updatedWith(state, version, queriedAtNanos, nowNanos);
     }
@@ -95,26 +91,10 @@ public final class GateSnapshots {
      * Records a row that was read for a writer, and returns a snapshot of exactly that row. The shared snapshot is not returned, since
      * another thread may have read it before this writer took its locks.
      */
-    public GateSnapshot updateForWriter(long version, String text, long queriedAtNanos) throws DatabaseException {
-        Map.Entry<String, GateState> parsed = lastParsed;
-        if (!parsed.getKey().equals(text)) {
-            // The server tag identifies the database server that wrote the row, and is not part of the state.
-            parsed = Map.entry(text, parse(GateTable.stripServerTag(text)));
-            lastParsed = parsed;
-        }
-        synchronized (this) {
-            GateSnapshot before = forWriters();
-            long nowNanos = nanoClock.getAsLong();
-            writerSnapshot = before.updatedWith(parsed.getValue(), version, queriedAtNanos, nowNanos);
-            return before.updatedWith(parsed.getValue(), version, before.queriedAtNanos(), nowNanos);
-        }
-    }
-
-    static GateState parse(String state) throws DatabaseException {
-        try {
-            return GateState.parse(state);
-        } catch (IllegalArgumentException e) {
-            throw new DatabaseException(String.valueOf(e.getMessage()));
-        }
+    public synchronized GateSnapshot updateForWriter(long version, GateState state, long queriedAtNanos) {
+        GateSnapshot before = forWriters();
+        long nowNanos = nanoClock.getAsLong();
+        writerSnapshot = before.updatedWith(state, version, queriedAtNanos, nowNanos);
+        return before.updatedWith(state, version, before.queriedAtNanos(), nowNanos);
     }
 }

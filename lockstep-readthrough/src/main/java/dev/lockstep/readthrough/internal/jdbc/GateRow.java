@@ -3,11 +3,15 @@ package dev.lockstep.readthrough.internal.jdbc;
 import dev.lockstep.readthrough.internal.protocol.GateState;
 
 /**
- * The row of {@code lockstep_gate}, which records which Redis entries are valid, as read from the database.
+ * The gate's row, as read from the database.
  *
  * @param version incremented by each update, for compare-and-set
- * @param state a serialized {@link GateState}
  * @param isValid false if the row was never written, or the database may have lost commits since then (in a crash or failover). The caller
  *     must then invalidate all cached entries by writing a state with new epoch IDs
  */
-public record GateRow(long version, String state, boolean isValid) {}
+public record GateRow(long version, GateState state, boolean isValid) {
+
+    public GateRow invalid() {
+        return new GateRow(version, state, false);
+    }
+}

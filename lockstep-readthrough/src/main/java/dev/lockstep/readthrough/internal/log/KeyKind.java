@@ -41,11 +41,6 @@ public enum KeyKind {
     private static final String LATIN_1_BASE_LETTERS =
             "aaaaaa ceeeeiiii nooooo  uuuuy  aaaaaa ceeeeiiii nooooo  uuuuy y";
 
-    /** Whether the followers of every release understand such a column. */
-    boolean isLegacyCompatible() {
-        return this == INTEGER || this == UUID || this == TEXT || this == PADDED_TEXT;
-    }
-
     /** Whether a value without a canonical form may still equal another value. */
     boolean isText() {
         return this != INTEGER && this != DECIMAL && this != UUID && this != BINARY_UUID;

@@ -37,11 +37,6 @@ public final class RowNamer {
         rule.variables().forEach(variable -> kinds.add(variable.isPattern() ? KeyKind.TENANT_NAME : columns.next()));
     }
 
-    /** Whether the followers of every release understand this rule over columns of these kinds. */
-    public static boolean isLegacyCompatible(Rule rule, List<KeyKind> columnKinds) {
-        return rule.isLegacyCompatible() && columnKinds.stream().allMatch(KeyKind::isLegacyCompatible);
-    }
-
     /**
      * The names of a row: usually one, and none if a key column is NULL. Returns null if a value has no canonical form.
      *

@@ -50,11 +50,6 @@ public record Rule(
         return table.isPattern() || (schema != null && schema.isPattern());
     }
 
-    /** Whether this is {@code table(column)} or {@code table(*)}, the forms that every release understands. */
-    boolean isLegacyCompatible() {
-        return !isPattern() && prefix == null && (key == null || key.isBareColumn());
-    }
-
     /** The variable parts of the prefix and then of the key: columns and wildcards. */
     List<SqlIdentifier> variables() {
         return Stream.of(prefix, key)
@@ -74,9 +69,7 @@ public record Rule(
     /** A text that is equal for rules that differ only in the case of names. */
     public String normalized() {
         String lowerCase = toString().toLowerCase(Locale.ROOT);
-        return key == null || isLegacyCompatible()
-                ? lowerCase
-                : lowerCase + key.literals() + (prefix == null ? "" : prefix.literals());
+        return key == null ? lowerCase : lowerCase + key.literals() + (prefix == null ? "" : prefix.literals());
     }
 
     /** What a message calls it, at the start of a sentence. */

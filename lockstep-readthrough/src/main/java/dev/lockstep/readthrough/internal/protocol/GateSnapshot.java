@@ -1,46 +1,31 @@
 package dev.lockstep.readthrough.internal.protocol;
 
 import dev.lockstep.readthrough.internal.protocol.GateState.SlotEpoch;
-import dev.lockstep.topology.SlotRange;
 import java.time.Duration;
-import java.util.HashMap;
-import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * This process's last read of the <em>gate</em>, a database row that protects a Redis cache from deletions lost in a failover. For each
- * Redis slot range, the gate holds the random <em>epoch ID</em> that valid entries carry, or marks the range as <em>closed</em> (caching is
- * disabled). For each cache, it may hold a <em>lease</em>: how long near (in-process) caches may serve a deleted key. Each change of a
- * lease has a unique revision.
+ * One process's last read of the gate, and how long that process has known each part of it.
  *
- * <p>Readers trust a snapshot for one second, counted from before its query. So if this process first sees a new epoch at time T, other
- * processes may serve entries of the old epoch until T + 1 s. A writer must not commit before then, which is why the snapshot records T.
- * Times are from the process's monotonic clock.
+ * <p>Readers trust a snapshot for one second. So if this process first sees a change at time T, others may act on the previous state until
+ * T + 1 s. Whoever relies on a change must wait until then:
+ *
+ * <ul>
+ *   <li>a writer, before it commits under a new epoch ({@link #knownSinceNanos(int)}) or a new lease ({@link #nearWaitNanos});
+ *   <li>a near cache, before it serves hits under a new lease ({@link #allowsNearHits}).
+ * </ul>
  *
  * @param version the row's version
- * @param queriedAtNanos the time just before the query
- * @param firstSeenNanosById when this process first read each epoch ID and lease revision. An epoch that reopens closed slots inherits the
- *     time at which they were first seen closed
+ * @param queriedAtNanos the process's monotonic time just before the query
  */
-public record GateSnapshot(GateState state, long version, long queriedAtNanos, Map<String, Long> firstSeenNanosById) {
+public record GateSnapshot(GateState state, long version, long queriedAtNanos, FirstSeenTimes firstSeen) {
 
     /** Must be shorter than a failover. The process reads the gate again before this time ends. */
     public static final long VALIDITY_NANOS = Duration.ofSeconds(1).toNanos();
 
-    public GateSnapshot {
-        firstSeenNanosById = Map.copyOf(firstSeenNanosById);
-    }
-
-    /**
-     * The first state that this process has read.
-     *
-     * @param repliedAtNanos when the reply came
-     */
+    /** The first state that this process has read. */
     public static GateSnapshot first(GateState state, long version, long queriedAtNanos, long repliedAtNanos) {
-        Map<String, Long> firstSeenNanos = new HashMap<>();
-        state.epochs().forEach(epoch -> firstSeenNanos.put(epoch.epochId(), repliedAtNanos));
-        state.leases().forEach(lease -> firstSeenNanos.put(lease.revision(), repliedAtNanos));
-        return new GateSnapshot(state, version, queriedAtNanos, firstSeenNanos);
+        return new GateSnapshot(state, version, queriedAtNanos, FirstSeenTimes.NONE.forState(state, repliedAtNanos));
     }
 
     /** Applies another read. Replies may arrive out of order, so the later query wins. */
@@ -49,52 +34,37 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
             return this;
         }
         if (newState.equals(state)) {
-            return new GateSnapshot(state, newVersion, newQueriedAtNanos, firstSeenNanosById);
+            return new GateSnapshot(state, newVersion, newQueriedAtNanos, firstSeen);
         }
-        // A known epoch keeps its time, and a new epoch gets the time of the reply. An epoch that reopens closed slots
-        // inherits their time, but only if no version was skipped: a skipped version may have opened the slots, and
-        // other processes may still trust it.
-        boolean isNextVersion = newVersion == version + 1;
-        Map<String, Long> firstSeenNanos = new HashMap<>();
-        for (int i = 0; i < newState.epochs().size(); i++) {
-            String epochId = newState.epochs().get(i).epochId();
-            Long previousNanos = firstSeenNanosById.get(epochId);
-            long sinceNanos = previousNanos != null
-                    ? previousNanos
-                    : isNextVersion ? closedSinceNanos(newState.range(i), repliedAtNanos) : repliedAtNanos;
-            // Ranges may share an epoch ID; keep the latest time.
-            firstSeenNanos.merge(epochId, sinceNanos, (one, other) -> one - other > 0 ? one : other);
-        }
-        for (NearLease lease : newState.leases()) {
-            firstSeenNanos.put(lease.revision(), firstSeenNanosById.getOrDefault(lease.revision(), repliedAtNanos));
-        }
-        return new GateSnapshot(newState, newVersion, newQueriedAtNanos, firstSeenNanos);
-    }
-
-    /**
-     * Returns since when this process has known all these slots as closed, or the fallback if any is open. Writers need not wait again when
-     * the slots reopen, since a process that still sees them as closed serves nothing from them.
-     */
-    private long closedSinceNanos(SlotRange slots, long fallbackNanos) {
-        Long latestNanos = null;
-        for (SlotEpoch old : state.epochsOverlapping(slots)) {
-            if (!old.isClosed()) {
-                return fallbackNanos;
-            }
-            long sinceNanos = knownSinceNanos(old);
-            latestNanos = latestNanos == null || sinceNanos - latestNanos > 0 ? (Long) sinceNanos : latestNanos;
-        }
-        return latestNanos == null ? fallbackNanos : latestNanos;
+        // A version that this process has not seen may have opened closed slots, and others may still trust it.
+        FirstSeenTimes times = newVersion == version + 1
+                ? firstSeen.forSuccessor(state, newState, repliedAtNanos)
+                : firstSeen.forState(newState, repliedAtNanos);
+        return new GateSnapshot(newState, newVersion, newQueriedAtNanos, times);
     }
 
     /** The same state, which no read may trust any more. */
     public GateSnapshot expired() {
-        return new GateSnapshot(state, version, queriedAtNanos - VALIDITY_NANOS, firstSeenNanosById);
+        return new GateSnapshot(state, version, queriedAtNanos - VALIDITY_NANOS, firstSeen);
     }
 
     /** Whether a read that begins now may trust this state. */
     public boolean isValidAt(long nowNanos) {
         return nowNanos - queriedAtNanos < VALIDITY_NANOS;
+    }
+
+    /** Since when this process has known the epoch of a slot. */
+    public long knownSinceNanos(int slot) {
+        return knownSinceNanos(state.epochAt(slot));
+    }
+
+    long knownSinceNanos(SlotEpoch epoch) {
+        return firstSeen.of(epoch.epochId());
+    }
+
+    /** How long this process has known a revision of a lease or of a running format. */
+    public long ageNanos(String revision, long nowNanos) {
+        return nowNanos - firstSeen.of(revision);
     }
 
     /**
@@ -106,7 +76,7 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
         if (lease == null) {
             return 0;
         }
-        return isKnownFor(VALIDITY_NANOS, lease, nowNanos)
+        return ageNanos(lease.revision(), nowNanos) >= VALIDITY_NANOS
                 ? TimeUnit.MILLISECONDS.toNanos(lease.millis())
                 : NearLease.MAX_DURATION.toNanos();
     }
@@ -119,7 +89,7 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
         NearLease lease = state.lease(leaseId);
         return lease != null
                 && TimeUnit.MILLISECONDS.toNanos(lease.millis()) >= leaseNanos
-                && isKnownFor(VALIDITY_NANOS + leaseNanos, lease, nowNanos);
+                && ageNanos(lease.revision(), nowNanos) >= VALIDITY_NANOS + leaseNanos;
     }
 
     /** Whether a writer's suspension of this cache's near caches still lasts. */
@@ -127,25 +97,6 @@ public record GateSnapshot(GateState state, long version, long queriedAtNanos, M
         NearLease lease = state.lease(leaseId);
         return lease != null
                 && lease.isSuspension()
-                && !isKnownFor(NearLease.SUSPENSION_DURATION.toNanos(), lease, nowNanos);
-    }
-
-    private boolean isKnownFor(long durationNanos, NearLease lease, long nowNanos) {
-        Long sinceNanos = firstSeenNanosById.get(lease.revision());
-        return sinceNanos != null && nowNanos - sinceNanos >= durationNanos;
-    }
-
-    /** Since when this process has known the epoch of a slot. */
-    public long knownSinceNanos(int slot) {
-        return knownSinceNanos(state.epochAt(slot));
-    }
-
-    long knownSinceNanos(SlotEpoch epoch) {
-        Long sinceNanos = firstSeenNanosById.get(epoch.epochId());
-        if (sinceNanos == null) {
-            throw new IllegalArgumentException(
-                    "Internal error: the current lockstep_gate state does not" + " contain " + epoch);
-        }
-        return sinceNanos;
+                && ageNanos(lease.revision(), nowNanos) < NearLease.SUSPENSION_DURATION.toNanos();
     }
 }

@@ -1,30 +1,22 @@
 package dev.lockstep.readthrough.internal.protocol;
 
-import dev.lockstep.readthrough.internal.format.EntryFormat;
 import dev.lockstep.topology.SlotRange;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.UnaryOperator;
-import java.util.regex.Pattern;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The content of the gate, the database row that records which Redis entries are valid. An entry is valid only if it carries its slot's
+ * The content of the gate, which {@link GateText} stores. An entry is valid only if it carries its slot's
  * epoch ID, and comes from a server with its slot's replication ID. A failover, which may undo deletions, changes both.
- *
- * <p>The serialized form is {@code 0:EPOCH:REPLID 5461:EPOCH:REPLID}: each range extends to the start of the next. A range without a
- * replication ID is <em>closed</em>: no entry is valid there. An empty text is the initial state. Any leases follow the ranges.
  *
  * @param epochs ordered by slot; the first begins at slot 0
  * @param leases per cache, how long writers must wait for its near caches; ordered by lease ID
+ * @param formats those of the processes that use the gate; ordered by number
  */
-public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
-
-    private static final Pattern LEASE_PATTERN =
-            Pattern.compile(NearLease.PREFIX + "[0-9]{1,4}:[0-9a-zA-Z]+:[0-9]{1,5}");
+public record GateState(List<SlotEpoch> epochs, List<NearLease> leases, List<RunningFormat> formats) {
 
     /** The state after the migration: all slots are closed. */
     public static final GateState INITIAL = new GateState(List.of(new SlotEpoch(0, "0", "")));
@@ -52,58 +44,25 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
         private SlotEpoch startingAt(int slot) {
             return slot == firstSlot ? this : new SlotEpoch(slot, epochId, replicationId);
         }
-
-        private String serialize() {
-            return firstSlot + ":" + epochId + ":" + replicationId;
-        }
     }
 
     public GateState {
         epochs = List.copyOf(epochs);
         leases = List.copyOf(leases);
+        formats = List.copyOf(formats);
     }
 
     GateState(List<SlotEpoch> epochs) {
-        this(epochs, List.of());
+        this(epochs, List.of(), List.of());
     }
 
-    public static GateState parse(String text) {
-        if (text.isBlank()) {
-            return INITIAL;
-        }
-        List<SlotEpoch> epochs = new ArrayList<>();
-        List<NearLease> leases = new ArrayList<>();
-        int minFirstSlot = 0;
-        for (String part : text.strip().split(" ", -1)) {
-            if (LEASE_PATTERN.matcher(part).matches()) {
-                String[] fields = part.substring(NearLease.PREFIX.length()).split(":", -1);
-                leases.add(new NearLease(Integer.parseInt(fields[0]), fields[1], Integer.parseInt(fields[2])));
-                continue;
-            }
-            String[] fields = part.split(":", -1);
-            boolean wellFormed = fields.length == 3
-                    && fields[0].matches("[0-9]{1,5}")
-                    && EntryFormat.isAlphanumeric(fields[1])
-                    && (fields[2].isEmpty() || EntryFormat.isAlphanumeric(fields[2]));
-            int firstSlot = wellFormed ? Integer.parseInt(fields[0]) : -1;
-            // Reject a malformed range (-1), ranges out of order or bounds, and a first range that does not start at
-            // slot 0.
-            if (firstSlot < minFirstSlot || firstSlot > SlotRange.ALL.last() || (minFirstSlot == 0 && firstSlot > 0)) {
-                throw new IllegalArgumentException("Cannot parse lockstep_gate.state at \"" + part
-                        + "\". To reset the cache safely, run: update lockstep_gate set state = '', version ="
-                        + " version + 1");
-            }
-            epochs.add(new SlotEpoch(firstSlot, fields[1], fields[2]));
-            minFirstSlot = firstSlot + 1;
-        }
-        return new GateState(epochs, leases);
-    }
-
-    public String serialize() {
-        return Stream.concat(
-                        epochs.stream().map(SlotEpoch::serialize),
-                        leases.stream().map(NearLease::serialize))
-                .collect(Collectors.joining(" "));
+    /** All epoch IDs and revisions. */
+    Stream<String> ids() {
+        return Stream.of(
+                        epochs.stream().map(SlotEpoch::epochId),
+                        leases.stream().map(NearLease::revision),
+                        formats.stream().map(RunningFormat::revision))
+                .flatMap(ids -> ids);
     }
 
     public SlotEpoch epochAt(int slot) {
@@ -145,7 +104,7 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
     public GateState withNewEpoch(String epochId) {
         GateState renewed =
                 mapSlots(SlotRange.ALL, old -> new SlotEpoch(old.firstSlot(), epochId, old.replicationId()));
-        return new GateState(renewed.epochs);
+        return new GateState(renewed.epochs, List.of(), formats);
     }
 
     /** The near-cache lease of a cache; null if none was ever set, or if {@link #withNewEpoch} has dropped it. */
@@ -157,14 +116,6 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
             }
         }
         return null;
-    }
-
-    /**
-     * Whether keys whose Redis name differs from their {@code toString()} may be cached. Writers of Lockstep's first release would not
-     * delete them. So this requires the flag that no process of that release is running. The flag is stored as a dummy lease.
-     */
-    public boolean allowsNormalizedKeys() {
-        return leases.contains(NearLease.NO_LEGACY_PROCESSES);
     }
 
     /** How long the lease of a cache is; 0 if it has none. */
@@ -179,7 +130,31 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
         result.removeIf(old -> old.leaseId() == lease.leaseId());
         result.add(lease);
         result.sort(Comparator.comparingInt(NearLease::leaseId));
-        return new GateState(epochs, result);
+        return new GateState(epochs, result, formats);
+    }
+
+    public boolean hasSeveralFormats() {
+        return formats.size() > 1;
+    }
+
+    /** Adds a format, or replaces its revision. */
+    public GateState withFormat(RunningFormat format) {
+        List<RunningFormat> result = new ArrayList<>(formats);
+        result.removeIf(old -> old.number() == format.number());
+        result.add(format);
+        result.sort(Comparator.comparingInt(RunningFormat::number));
+        return new GateState(epochs, leases, result);
+    }
+
+    public GateState withoutFormat(RunningFormat format) {
+        return new GateState(
+                epochs,
+                leases,
+                formats.stream().filter(other -> !other.equals(format)).toList());
+    }
+
+    public GateState withAllSlotsClosed(String epochId) {
+        return withReplicationId(SlotRange.ALL, "", epochId);
     }
 
     /** Applies a change to these slots only, splitting and merging ranges as needed. */
@@ -202,11 +177,11 @@ public record GateState(List<SlotEpoch> epochs, List<NearLease> leases) {
                 appendMerging(result, old.startingAt(overlapEnd));
             }
         }
-        return new GateState(result, leases);
+        return new GateState(result, leases, formats);
     }
 
     private static void appendMerging(List<SlotEpoch> epochs, SlotEpoch next) {
-        if (epochs.isEmpty() || !epochs.get(epochs.size() - 1).canMergeWith(next)) {
+        if (epochs.isEmpty() || !epochs.getLast().canMergeWith(next)) {
             epochs.add(next);
         }
     }

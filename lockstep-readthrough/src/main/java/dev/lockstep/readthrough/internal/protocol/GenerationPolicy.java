@@ -1,9 +1,12 @@
 package dev.lockstep.readthrough.internal.protocol;
 
+import dev.lockstep.readthrough.internal.format.EntryFormat;
+import dev.lockstep.readthrough.internal.protocol.GateState.SlotEpoch;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The format and TTL of a cache's generation tokens. A token is a random ID in Redis; cached values are valid only while they carry the
@@ -39,6 +42,14 @@ public record GenerationPolicy(String prefix, long ttlMillis) {
         }
         Matcher matcher = FOLLOWED_TOKEN.matcher(token);
         return matcher.matches() && Long.parseLong(matcher.group(1), Character.MAX_RADIX) <= ttlMillis;
+    }
+
+    /** The token in a reply; null if it is missing, unacceptable, or not of the slot's current epoch. */
+    public @Nullable String validToken(EntryReply reply, SlotEpoch epoch) {
+        String token = epoch.hasReplicationId(reply.replicationId())
+                ? EntryFormat.parseGeneration(reply.text(), epoch.epochId())
+                : null;
+        return token != null && accepts(token) ? token : null;
     }
 
     /** For short-lived namespaces: their tokens must outlive most values, but need not stay in Redis for a year. */

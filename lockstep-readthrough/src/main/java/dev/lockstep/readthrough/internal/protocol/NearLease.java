@@ -23,31 +23,17 @@ public record NearLease(int leaseId, String revision, int millis) {
 
     public static final Duration MAX_DURATION = Duration.ofMillis(50);
 
-    public static final String PREFIX = "near";
-
     /** How long a process leaves a {@linkplain #suspension suspension} in place before it restores its lease. */
     public static final Duration SUSPENSION_DURATION = Duration.ofSeconds(30);
 
     private static final String SUSPENSION_REVISION_PREFIX = "suspended";
 
-    /**
-     * A flag, stored as the lease of a nonexistent cache, that no legacy process (one that runs Lockstep's first release) uses the gate.
-     * While it is set, keys that legacy processes name differently may be cached. A legacy process removes all leases, and thus the flag,
-     * when it starts.
-     */
-    public static final NearLease NO_LEGACY_PROCESSES = new NearLease(9998, "2", 0);
-
-    /** A lease of 0 that stops near hits, so that writers need not wait. Earlier releases restore their lease at once, which is safe. */
+    /** A lease of 0 that stops near hits, so that writers need not wait. */
     public static NearLease suspension(int leaseId, String uniqueId) {
         return new NearLease(leaseId, SUSPENSION_REVISION_PREFIX + uniqueId, 0);
     }
 
     boolean isSuspension() {
         return revision.startsWith(SUSPENSION_REVISION_PREFIX);
-    }
-
-    /** The form in the gate's row: {@code near17:REVISION:50}. */
-    public String serialize() {
-        return PREFIX + leaseId + ":" + revision + ":" + millis;
     }
 }

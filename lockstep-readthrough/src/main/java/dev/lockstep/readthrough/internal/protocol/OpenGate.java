@@ -15,12 +15,9 @@ public enum OpenGate implements Gate {
     /** Used in place of the real replication ID, both here and in Redis replies, so that they always match. */
     public static final String ANY_REPLICATION_ID = "any";
 
-    /**
-     * All slots have the constant epoch ID "soon", so entries stay valid across failovers. NO_LEGACY_PROCESSES allows caching keys that
-     * Lockstep's first release names differently; {@code LegacyKeyGuard} detects that release's deletions instead.
-     */
-    private static final GateState STATE = new GateState(
-            List.of(new GateState.SlotEpoch(0, "soon", ANY_REPLICATION_ID)), List.of(NearLease.NO_LEGACY_PROCESSES));
+    /** All slots have a constant epoch ID, so entries stay valid across failovers. */
+    private static final GateState STATE =
+            new GateState(List.of(new GateState.SlotEpoch(0, "soon", ANY_REPLICATION_ID)));
 
     @Override
     public GateState currentState() {

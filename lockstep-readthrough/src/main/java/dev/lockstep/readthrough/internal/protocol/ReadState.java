@@ -114,6 +114,19 @@ public record ReadState(
                 generationPolicy);
     }
 
+    /** Validates entries that were read without a claim. Returns the payload if they make a hit; else null. */
+    public static @Nullable String payloadIfHit(
+            SlotEpoch keyEpoch,
+            EntryReply value,
+            SlotEpoch generationEpoch,
+            EntryReply generation,
+            GenerationPolicy policy) {
+        String token = policy.validToken(generation, generationEpoch);
+        return token != null && keyEpoch.hasReplicationId(value.replicationId())
+                ? EntryFormat.parsePayload(value.text(), keyEpoch.epochId(), token)
+                : null;
+    }
+
     /** The entry that the next compare-and-set expects; null for a missing key. */
     public @Nullable String expectedEntry() {
         return nextStep == Step.CREATE_GENERATION ? generationEntry : keyEntry;

@@ -6,8 +6,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The pure decisions of a <em>stale read</em>, which returns a cached value while the database cannot be reached.
  *
- * <p>A stale read is a {@link ReadState} that begins with the last snapshot of the gate, although that has expired, and that ends after its
- * first step. It writes nothing. So it still notices each deletion in its Redis, and each failover, which may undo deletions. It misses the
+ * <p>A stale read validates the entries in Redis by the last snapshot of the gate, although that has expired. It writes
+ * nothing. So it still notices each deletion in its Redis, and each failover, which may undo deletions. It misses the
  * commits of writers that have changed the gate instead of deleting, and those that only a follower of the log would report.
  *
  * <p>The tokens of a followed cache expire without a follower. Extending them would break the bound for other processes. Ignoring a missing
@@ -26,12 +26,6 @@ public record StaleIfError(long limitNanos) {
     /** Whether a read that begins now may go by this snapshot, if the database cannot be reached. */
     public boolean covers(GateSnapshot last, long nowNanos) {
         return nowNanos - last.queriedAtNanos() < limitNanos;
-    }
-
-    /** The payload of a stale read; null if the replies hold no valid value. */
-    public static @Nullable String payload(ReadState start, EntryReply keyReply, EntryReply generationReply) {
-        ReadState state = start.afterGetOrClaim(keyReply, generationReply);
-        return state.nextStep() == ReadState.Step.HIT ? state.payload() : null;
     }
 
     /**

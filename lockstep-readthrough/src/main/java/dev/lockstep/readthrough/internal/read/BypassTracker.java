@@ -20,8 +20,17 @@ final class BypassTracker {
     /** Keys are hashed into a fixed number of buckets, which bounds memory use. */
     private static final int BUCKET_COUNT = 1024;
 
-    /** Read statistics of one key for one window. The key is bypassed while the window's start is in the future. */
-    private static final class KeyWindow {
+    /** A key is observed from its first miss, then perhaps bypassed, and then observed again. */
+    private sealed interface KeyState {}
+
+    private record Bypassed(String key, long endNanos, long lengthNanos) implements KeyState {
+        boolean hasEnded(long nowNanos) {
+            return nowNanos - endNanos >= 0;
+        }
+    }
+
+    /** The read statistics of one key for one window. */
+    private static final class Observed implements KeyState {
         final String key;
         final long startNanos;
         /** The length of the bypass that precedes this window; 0 if there is none. */
@@ -33,7 +42,7 @@ final class BypassTracker {
         long totalReadNanos;
         long minLoadNanos = Long.MAX_VALUE;
 
-        KeyWindow(String key, long startNanos, long bypassNanos) {
+        Observed(String key, long startNanos, long bypassNanos) {
             this.key = key;
             this.startNanos = startNanos;
             this.bypassNanos = bypassNanos;
@@ -63,11 +72,12 @@ final class BypassTracker {
         }
     }
 
-    private final AtomicReferenceArray<@Nullable KeyWindow> windows = new AtomicReferenceArray<>(BUCKET_COUNT);
+    private final AtomicReferenceArray<@Nullable KeyState> states = new AtomicReferenceArray<>(BUCKET_COUNT);
 
     boolean isBypassed(String key, long nowNanos) {
-        KeyWindow window = windows.get(bucketOf(key));
-        return window != null && window.bypassNanos > 0 && nowNanos - window.startNanos < 0 && window.key.equals(key);
+        return states.get(bucketOf(key)) instanceof Bypassed bypassed
+                && !bypassed.hasEnded(nowNanos)
+                && bypassed.key().equals(key);
     }
 
     /**
@@ -76,25 +86,34 @@ final class BypassTracker {
      * @param loadNanos how long its load took; {@link Long#MAX_VALUE} if it had none
      */
     boolean recordRead(String key, long readStartNanos, long nowNanos, boolean missed, long loadNanos) {
-        KeyWindow window = windows.get(bucketOf(key));
-        if (window == null || window.isExpired(nowNanos) || !window.key.equals(key)) {
-            // Only a miss starts a window, and it does not displace the live window of another frequently missed key.
-            if (!missed || (window != null && !window.isExpired(nowNanos) && window.isHot())) {
+        int bucket = bucketOf(key);
+        KeyState state = states.get(bucket);
+        if (state instanceof Bypassed bypassed) {
+            if (!bypassed.hasEnded(nowNanos)) {
                 return false;
             }
-            window = new KeyWindow(key, readStartNanos, 0);
-            windows.set(bucketOf(key), window);
+            state = new Observed(bypassed.key(), bypassed.endNanos(), bypassed.lengthNanos());
+            states.compareAndSet(bucket, bypassed, state);
         }
-        if (nowNanos - window.startNanos < 0 || !window.recordRead(readStartNanos, nowNanos, missed, loadNanos)) {
+        Observed window = state instanceof Observed observed && !observed.isExpired(nowNanos) ? observed : null;
+        if (window == null || !window.key.equals(key)) {
+            // Only a miss starts a window, and it does not displace that of another frequently missed key.
+            if (!missed || (window != null && window.isHot())) {
+                return false;
+            }
+            window = new Observed(key, readStartNanos, 0);
+            states.set(bucket, window);
+        }
+        if (!window.recordRead(readStartNanos, nowNanos, missed, loadNanos)) {
             return false;
         }
-        // Consecutive bypasses double in length, within the limits.
-        startBypass(key, nowNanos, Math.min(Math.max(MIN_BYPASS_NANOS, 2 * window.bypassNanos), MAX_BYPASS_NANOS));
+        // Consecutive bypasses double in length.
+        startBypass(key, nowNanos, Math.clamp(2 * window.bypassNanos, MIN_BYPASS_NANOS, MAX_BYPASS_NANOS));
         return true;
     }
 
     void startBypass(String key, long nowNanos, long bypassNanos) {
-        windows.set(bucketOf(key), new KeyWindow(key, nowNanos + bypassNanos, bypassNanos));
+        states.set(bucketOf(key), new Bypassed(key, nowNanos + bypassNanos, bypassNanos));
     }
 
     private static int bucketOf(String key) {

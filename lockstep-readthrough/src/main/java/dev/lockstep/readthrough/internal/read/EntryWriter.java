@@ -5,10 +5,9 @@ import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import dev.lockstep.readthrough.internal.redis.RedisKey;
 import java.util.concurrent.CompletionStage;
-import org.jspecify.annotations.Nullable;
 
 /** Stores a loaded value in place of the claim or the marked value of its load. */
-record EntryWriter(RedisEntries entries, LegacyKeyGuard legacyGuard) {
+record EntryWriter(RedisEntries entries) {
 
     /**
      * Stores nothing if a writer has deleted the key during the load.
@@ -16,13 +15,11 @@ record EntryWriter(RedisEntries entries, LegacyKeyGuard legacyGuard) {
      * @param state the read's state after its load
      * @param ttlMillis 0 to only remove what the load has put at the key
      */
-    CompletionStage<?> store(
-            Keyspace keyspace, RedisKey valueKey, @Nullable String guardKey, ReadState state, long ttlMillis) {
+    CompletionStage<?> store(Keyspace keyspace, RedisKey valueKey, ReadState state, long ttlMillis) {
         String expected = String.valueOf(state.expectedEntry());
         if (ttlMillis <= 0) {
             return entries.compareAndDelete(valueKey.key(), expected);
         }
-        legacyGuard.extendTtl(guardKey, ttlMillis);
         entries.extendRowTokens(keyspace, ttlMillis);
         return entries.compareAndSet(valueKey.key(), expected, state.newEntry(), ttlMillis)
                 .thenAccept(reply -> {

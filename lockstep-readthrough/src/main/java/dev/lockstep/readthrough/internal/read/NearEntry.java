@@ -3,6 +3,7 @@ package dev.lockstep.readthrough.internal.read;
 import dev.lockstep.readthrough.ValueCodec;
 import dev.lockstep.readthrough.internal.format.EntryFormat;
 import dev.lockstep.readthrough.internal.format.Payload;
+import dev.lockstep.readthrough.internal.format.PayloadHeader;
 import dev.lockstep.readthrough.internal.redis.RedisEntries;
 import io.lettuce.core.codec.RedisCodec;
 import java.nio.ByteBuffer;
@@ -37,8 +38,9 @@ final class NearEntry<V> {
         header = EntryFormat.header(text);
         String encoded = text.substring(header.length());
         payload = encoded;
-        refreshAtMillis = Payload.refreshAtMillis(encoded);
-        label = Payload.labelIn(encoded);
+        PayloadHeader metadata = PayloadHeader.parse(encoded);
+        refreshAtMillis = metadata.refreshAtMillis();
+        label = metadata.label();
     }
 
     /**

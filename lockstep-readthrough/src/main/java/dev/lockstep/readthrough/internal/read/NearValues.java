@@ -7,6 +7,7 @@ import dev.lockstep.nearcache.NearCache;
 import dev.lockstep.nearcache.NearCacheSpec;
 import dev.lockstep.readthrough.Agreement;
 import dev.lockstep.readthrough.internal.format.KeyText;
+import dev.lockstep.readthrough.internal.format.PayloadHeader;
 import dev.lockstep.readthrough.internal.protocol.EntryReply;
 import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GateState;
@@ -27,19 +28,10 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The in-process near cache in front of a cache's Redis entries. It holds local copies of Redis replies, and serves a value only if those
- * copies pass the same checks as a read from Redis:
+ * The near cache of one database cache: local copies of its values and tokens in Redis. A hit must pass the same checks as one in Redis.
  *
- * <ul>
- *   <li>No failover has invalidated them: they match the <em>gate</em>, a database row with each slot's current replication ID and a random
- *       epoch ID.
- *   <li>The value's namespace (a part of the cache) has not been cleared. A value carries the <em>generation token</em>, a random ID, of
- *       its namespace and of each parent namespace. Clearing a namespace deletes the <em>generation key</em> that holds its token.
- *   <li>The value belongs to this key: it carries the key's <em>fingerprint</em>, a hash that distinguishes keys with the same Redis name.
- * </ul>
- *
- * <p>A local copy may be served for at most one <em>lease</em> after its deletion in Redis. In a strongly consistent cache, a writer waits
- * that long between the deletion and its commit. So once the commit is visible, no reader gets an older value from here.
+ * <p>A copy may outlive its deletion in Redis by one lease. Writers of a never-older cache wait that long before they commit, so nobody
+ * gets an older value from here once the commit is visible.
  *
  * <p>A value is fetched in the background after a hit in Redis. Right after a load, that fetch would mostly find only the loader's
  * placeholder.
@@ -54,24 +46,16 @@ public final class NearValues<K, V> implements AutoCloseable {
     /** Reloads values in the background if they are hit shortly before their expiry. */
     private final Refreshes<K, V> refreshes;
 
-    private final LegacyKeyGuard legacyGuard;
     private final long leaseNanos;
     private final NearCache<String, NearEntry<V>> nearCache;
     public final LongAdder hits = new LongAdder();
 
     /** @param view the Redis client from which values are fetched */
-    public NearValues(
-            Keyspace keyspace,
-            CacheConfig<V> spec,
-            Gate gate,
-            Refreshes<K, V> refreshes,
-            LegacyKeyGuard legacyGuard,
-            View<?, ?> view) {
+    public NearValues(Keyspace keyspace, CacheConfig<V> spec, Gate gate, Refreshes<K, V> refreshes, View<?, ?> view) {
         leaseId = keyspace.leaseId();
         this.spec = spec;
         this.gate = gate;
         this.refreshes = refreshes;
-        this.legacyGuard = legacyGuard;
         CacheConfig.NearSpec near = Objects.requireNonNull(spec.near());
         leaseNanos = near.lease().toNanos();
         // Any read consistency will do: this class uses only replies that the near cache has kept, and the lease
@@ -94,53 +78,17 @@ public final class NearValues<K, V> implements AutoCloseable {
             return null;
         }
         KeyText keyText = keyspace.textOf(key);
-        // A normalized key has a Redis name other than its toString(), such as [1, 2] for the set [2, 1]. Writers of
-        // Lockstep's first release delete only the toString() name, so the gate may forbid such keys.
-        if (keyText.isNormalized() && !state.allowsNormalizedKeys()) {
-            return null;
-        }
-        // An eventually consistent cache instead stores a marker (the guard key) under the toString() name. If the
-        // marker is gone, such a writer may have changed the value. kept() returns the local copy of a reply, or null.
-        String guardKey = legacyGuard.guardKeyFor(keyspace, key, keyText);
-        if (guardKey != null
-                && !LegacyKeyGuard.GUARD_VALUE.equals(
-                        toReply(nearCache.kept(guardKey)).text())) {
-            return null;
-        }
-        RedisKey redisKey = keyspace.valueKey(keyText);
-        RedisKey generationKey = keyspace.generationKeyFor(redisKey);
-        Tracked<NearEntry<V>> tracked = nearCache.kept(redisKey.key());
-        NearEntry<V> entry = tracked == null ? null : tracked.value();
-        // Check the gate and the token by feeding the local copies to ReadState, the state machine of a Redis read.
-        // Its first step, GET_OR_CLAIM, takes the value and the token; any other first step means that caching is
-        // disabled. The policy says which tokens are acceptable. The empty argument is an ID that only a read that
-        // writes to Redis needs.
-        ReadState readState =
-                ReadState.start(state, redisKey.slot(), generationKey.slot(), "", keyspace.generationPolicy());
-        if (entry == null
-                || readState.nextStep() != ReadState.Step.GET_OR_CLAIM
-                || readState
-                                .afterGetOrClaim(toReply(tracked), toReply(nearCache.kept(generationKey.key())))
-                                .nextStep()
-                        != ReadState.Step.HIT) {
+        RedisKey valueKey = keyspace.valueKey(keyText);
+        Tracked<NearEntry<V>> copy = nearCache.kept(valueKey.key());
+        NearEntry<V> entry = copy == null ? null : copy.value();
+        if (entry == null || !isCurrent(copy, keyspace, valueKey, state)) {
             return null;
         }
         Keyspace stored = keyspace.forStoredLabel(entry.label);
         if (stored == null) {
             return null;
         }
-        // The stored fingerprint ends with the token of each parent namespace. append() returns null if a token is
-        // missing or invalid.
-        String fingerprint = stored.fingerprintOf(keyText);
-        for (ParentToken parent : stored.parentTokens()) {
-            RedisKey parentGenerationKey = parent.key();
-            fingerprint = ParentGenerations.append(
-                    fingerprint,
-                    ParentGenerations.validGeneration(
-                            toReply(nearCache.kept(parentGenerationKey.key())),
-                            state.epochAt(parentGenerationKey.slot()),
-                            parent.policy()));
-        }
+        String fingerprint = expectedFingerprint(stored, keyText, state);
         if (fingerprint == null) {
             return null;
         }
@@ -155,6 +103,31 @@ public final class NearValues<K, V> implements AutoCloseable {
             refreshes.onHit(stored, key, entry.refreshAtMillis);
         }
         return hit;
+    }
+
+    /** Whether neither a failover nor a clear of its namespace has invalidated the copy. */
+    private boolean isCurrent(
+            @Nullable Tracked<NearEntry<V>> copy, Keyspace keyspace, RedisKey valueKey, GateState state) {
+        RedisKey generationKey = keyspace.generationKeyFor(valueKey);
+        String payload = ReadState.payloadIfHit(
+                state.epochAt(valueKey.slot()),
+                toReply(copy),
+                state.epochAt(generationKey.slot()),
+                toReply(nearCache.kept(generationKey.key())),
+                keyspace.generationPolicy());
+        return payload != null;
+    }
+
+    /** Null if there is no valid copy of a parent's token. */
+    private @Nullable String expectedFingerprint(Keyspace keyspace, KeyText keyText, GateState state) {
+        String fingerprint = keyspace.fingerprintOf(keyText);
+        for (ParentToken parent : keyspace.parentTokens()) {
+            EntryReply copy = toReply(nearCache.kept(parent.key().key()));
+            String token =
+                    parent.policy().validToken(copy, state.epochAt(parent.key().slot()));
+            fingerprint = PayloadHeader.appendToken(fingerprint, token);
+        }
+        return fingerprint;
     }
 
     /** Presents a near-cache entry as a Redis reply, without its payload. */
@@ -197,16 +170,11 @@ public final class NearValues<K, V> implements AutoCloseable {
 
     /** Fetches a value that was found in Redis, so that the next reader may find it here. */
     public void prefetch(Keyspace keyspace, K key) {
-        KeyText text = keyspace.textOf(key);
-        RedisKey redisKey = keyspace.valueKey(text);
+        RedisKey redisKey = keyspace.valueKeyOf(key);
         nearCache.getAsync(redisKey.key());
         nearCache.getAsync(keyspace.generationKeyFor(redisKey).key());
         keyspace.parentTokens()
                 .forEach(parent -> nearCache.getAsync(parent.key().key()));
-        String guardKey = legacyGuard.guardKeyFor(keyspace, key, text);
-        if (guardKey != null) {
-            nearCache.getAsync(guardKey);
-        }
     }
 
     /** Drops keys that this process has just deleted in Redis, without waiting for the invalidation. */

@@ -2,7 +2,6 @@ package dev.lockstep.readthrough.internal.read;
 
 import dev.lockstep.readthrough.Namespace;
 import dev.lockstep.readthrough.internal.format.EntryFormat;
-import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.protocol.EntryReply;
 import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GateState;
@@ -45,25 +44,19 @@ final class ParentGenerations {
         this.timeAndRandom = timeAndRandom;
     }
 
-    static @Nullable String append(@Nullable String fingerprint, @Nullable String generation) {
-        return fingerprint == null || generation == null ? null : fingerprint + Payload.PARENT_SEPARATOR + generation;
-    }
-
     /**
      * Returns a parent's token from memory or from Redis, and creates it if there is no valid one. Completes with null if Redis cannot be
      * used.
      */
     CompletableFuture<@Nullable String> currentGeneration(ParentToken parent) {
         RedisKey generationKey = parent.key();
-        // The gate, a database row, gives the slot's epoch: the replication ID and epoch ID that valid entries must
-        // have. Without a gate state the slot counts as closed, which means that Redis is bypassed.
         GateState state = gate.currentState();
         SlotEpoch epoch = (state == null ? GateState.INITIAL : state).epochAt(generationKey.slot());
         if (epoch.isClosed() || unresponsiveShards.shouldSkip(generationKey)) {
             return CompletableFuture.completedFuture(null);
         }
         return (parent.isPerRow() ? fetchOrCreate(parent, epoch) : recentOrFetched(parent, epoch))
-                .thenApply(reply -> validGeneration(reply, epoch, parent.policy()));
+                .thenApply(reply -> parent.policy().validToken(reply, epoch));
     }
 
     private CompletableFuture<EntryReply> recentOrFetched(ParentToken parent, SlotEpoch epoch) {
@@ -76,7 +69,7 @@ final class ParentGenerations {
         return recent == null
                 ? fetch.get()
                 : recent.thenCompose(reply ->
-                        reply.replicationId().isEmpty() || validGeneration(reply, epoch, parent.policy()) != null
+                        reply.replicationId().isEmpty() || parent.policy().validToken(reply, epoch) != null
                                 ? recent
                                 : fetch.get());
     }
@@ -91,8 +84,7 @@ final class ParentGenerations {
                         ? entries.getOrCreate(generationKey.key(), text, policy.ttlMillis())
                         : entries.get(generationKey.key()))
                 .thenCompose(reply -> {
-                    if (!epoch.hasReplicationId(reply.replicationId())
-                            || validGeneration(reply, epoch, policy) != null) {
+                    if (!epoch.hasReplicationId(reply.replicationId()) || policy.validToken(reply, epoch) != null) {
                         return CompletableFuture.completedFuture(reply);
                     }
                     return entries.compareAndSet(generationKey.key(), reply.text(), text, policy.ttlMillis());
@@ -102,13 +94,5 @@ final class ParentGenerations {
                     return reply;
                 })
                 .toCompletableFuture();
-    }
-
-    /** The token in a reply; null if it is missing, unacceptable, or not of the slot's current epoch (which each Redis failover ends). */
-    static @Nullable String validGeneration(EntryReply reply, SlotEpoch epoch, GenerationPolicy policy) {
-        String generation = epoch.hasReplicationId(reply.replicationId())
-                ? EntryFormat.parseGeneration(reply.text(), epoch.epochId())
-                : null;
-        return generation != null && policy.accepts(generation) ? generation : null;
     }
 }

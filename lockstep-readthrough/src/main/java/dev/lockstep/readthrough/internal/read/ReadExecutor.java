@@ -73,7 +73,6 @@ public final class ReadExecutor<K, V> {
     /** Renews this process's claims during their loads, and wakes local waiters afterwards. */
     private final ActiveClaims activeClaims;
 
-    private final LegacyKeyGuard legacyGuard;
     private final EntryWriter writer;
     /** Lets a key bypass the cache for a while if caching makes its reads slower. */
     private final ReadCostMonitor costMonitor;
@@ -88,8 +87,6 @@ public final class ReadExecutor<K, V> {
         final long startNanos = timeAndRandom.nanoClock().getAsLong();
         final RedisKey valueKey;
         final RedisKey generationKey;
-        /** A second key, whose absence shows that a writer of Lockstep's first release changed the value; null if not needed. */
-        final @Nullable String guardKey;
 
         ReadState state;
         final ReadTokens tokens;
@@ -137,17 +134,12 @@ public final class ReadExecutor<K, V> {
             keyText = keyspace.textOf(key);
             valueKey = keyspace.valueKey(keyText);
             generationKey = keyspace.generationKeyFor(valueKey);
-            guardKey = legacyGuard.guardKeyFor(keyspace, key, keyText);
             tokens = new ReadTokens(parentGenerations, keyspace);
             state = initialState();
         }
 
         private ReadState initialState() {
             GateState gateState = costMonitor.isBypassed(valueKey) ? null : gate.currentState();
-            if (gateState != null && keyText.isNormalized() && !gateState.allowsNormalizedKeys()) {
-                LegacyKeyGuard.warnOfBypass(warnings, keyspace);
-                gateState = null;
-            }
             // GateState.INITIAL disables caching for all slots, so the read bypasses Redis.
             ReadState initial = ReadState.start(
                     gateState == null ? GateState.INITIAL : gateState,
@@ -172,9 +164,7 @@ public final class ReadExecutor<K, V> {
                         pendingGeneration = recentGenerations.fetch(
                                 generationKey.key(), () -> unresponsiveShards.read(generationKey));
                     }
-                    pendingReply = guardKey == null
-                            ? getOrClaim()
-                            : legacyGuard.readGuarded(guardKey, valueKey, state, this::getOrClaim);
+                    pendingReply = entries.getOrClaim(valueKey.key(), state.newEntry(), spec.claimTtlMillis());
                 }
                 case CREATE_GENERATION ->
                     pendingReply = entries.compareAndSet(
@@ -204,10 +194,6 @@ public final class ReadExecutor<K, V> {
                 staleHits.increment();
             }
             return stale != null;
-        }
-
-        private CompletionStage<EntryReply> getOrClaim() {
-            return entries.getOrClaim(valueKey.key(), state.newEntry(), spec.claimTtlMillis());
         }
 
         void receive() {
@@ -317,7 +303,7 @@ public final class ReadExecutor<K, V> {
                 ExpiringPayload expiring = ExpiringPayload.of(
                         Payload.withFingerprint(payload, fingerprint, value), maxTtlMillis, spec, timeAndRandom);
                 state = state.afterLoad(expiring.payload());
-                writer.store(verified, valueKey, guardKey, state, expiring.ttlMillis());
+                writer.store(verified, valueKey, state, expiring.ttlMillis());
             } else {
                 unfilled.increment();
                 if (isHeld()) {
@@ -397,8 +383,7 @@ public final class ReadExecutor<K, V> {
         this.warnings = warnings;
         this.hitListener = hitListener;
         activeClaims = new ActiveClaims(spec, entries, timeAndRandom.nanoClock());
-        legacyGuard = new LegacyKeyGuard(spec, entries);
-        writer = new EntryWriter(entries, legacyGuard);
+        writer = new EntryWriter(entries);
         costMonitor = new ReadCostMonitor(keyspace, spec, timeAndRandom.nanoClock(), warnings);
         this.unresponsiveShards = unresponsiveShards;
         recentGenerations = new RecentGenerations(timeAndRandom.nanoClock());
@@ -468,13 +453,8 @@ public final class ReadExecutor<K, V> {
     /** The value if it is there. Sets no claim, and waits for no load. */
     public LookupResult<V> peek(Keyspace keyspace, K key) {
         Read read = new Read(keyspace, key);
-        boolean guardMissing = read.guardKey != null
-                && read.state.nextStep() == ReadState.Step.GET_OR_CLAIM
-                && !legacyGuard.isSet(read.guardKey);
         read.tokens.fetchPredicted();
-        ReadState peeked = guardMissing
-                ? null
-                : ReadOnlyLookup.peek(read.state, read.valueKey, read.generationKey, unresponsiveShards::read);
+        ReadState peeked = ReadOnlyLookup.peek(read.state, read.valueKey, read.generationKey, unresponsiveShards::read);
         if (peeked != null) {
             read.state = !read.tokens.areAvailable()
                     ? read.state.afterGetOrClaim(EntryReply.UNAVAILABLE, EntryReply.UNAVAILABLE)

@@ -1,6 +1,7 @@
 package dev.lockstep.readthrough.internal.read;
 
 import dev.lockstep.readthrough.internal.format.KeyText;
+import dev.lockstep.readthrough.internal.format.PayloadHeader;
 import dev.lockstep.readthrough.internal.redis.Keyspace;
 import dev.lockstep.readthrough.internal.redis.LoadVerifier;
 import dev.lockstep.readthrough.internal.redis.ParentToken;
@@ -11,7 +12,17 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** The parent tokens that one read has fetched: of enclosing namespaces, and of tables and rows. Not thread-safe. */
+/**
+ * The parent tokens that one read has fetched: of enclosing namespaces, and of tables and rows. A value is stored with the tokens that were
+ * fetched before its load, and is a hit while they are unchanged. Not thread-safe.
+ *
+ * <ol>
+ *   <li>{@link #fetchPredicted} requests the tokens that the value probably depends on, together with the value.
+ *   <li>On a hit, {@link #fetchFingerprint} adds any others that the stored value names.
+ *   <li>On a miss, {@link #onMiss} requests those that a load may need instead, and {@link #awaitAll} precedes the load. Afterwards
+ *       {@link #verify} chooses among them by the load's statements.
+ * </ol>
+ */
 final class ReadTokens {
 
     private final ParentGenerations generations;
@@ -68,7 +79,7 @@ final class ReadTokens {
     String fingerprint(Keyspace keyspace, KeyText key) {
         String fingerprint = keyspace.fingerprintOf(key);
         for (ParentToken token : keyspace.parentTokens()) {
-            fingerprint = ParentGenerations.append(fingerprint, valueOf(token));
+            fingerprint = PayloadHeader.appendToken(fingerprint, valueOf(token));
         }
         return fingerprint;
     }

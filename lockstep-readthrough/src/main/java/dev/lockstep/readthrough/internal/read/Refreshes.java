@@ -4,6 +4,7 @@ import dev.lockstep.readthrough.CacheSpec;
 import dev.lockstep.readthrough.internal.format.EntryFormat;
 import dev.lockstep.readthrough.internal.format.KeyText;
 import dev.lockstep.readthrough.internal.format.Payload;
+import dev.lockstep.readthrough.internal.format.PayloadHeader;
 import dev.lockstep.readthrough.internal.protocol.Gate;
 import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.protocol.ReadState;
@@ -48,7 +49,6 @@ public final class Refreshes<K, V> {
     private final CacheConfig<V> spec;
     private final Gate gate;
     private final RedisEntries entries;
-    private final LegacyKeyGuard legacyGuard;
     private final LoadExecutor<K, V> loads;
     private final TimeAndRandom timeAndRandom;
     private final Executor executor;
@@ -69,7 +69,6 @@ public final class Refreshes<K, V> {
         this.loads = loads;
         this.timeAndRandom = timeAndRandom;
         this.executor = executor;
-        legacyGuard = new LegacyKeyGuard(spec, entries);
     }
 
     /** Threads for all caches of a database. They end when they have had nothing to do for a while. */
@@ -108,8 +107,6 @@ public final class Refreshes<K, V> {
         KeyText text = keyspace.textOf(key);
         RedisKey valueKey = keyspace.valueKey(text);
         RedisKey generationKey = keyspace.generationKeyFor(valueKey);
-        // ReadState is the state machine of a read. It supplies the expected and the new entry for each
-        // compare-and-set.
         ReadState readState = markForRefresh(keyspace, valueKey, generationKey);
         if (readState == null || readState.nextStep() != ReadState.Step.LOAD) {
             return;
@@ -125,17 +122,13 @@ public final class Refreshes<K, V> {
         V value = Payload.decode(loaded.payload(), spec.codec());
         // A value lists further Redis tokens whose deletion invalidates it, such as one for its database row. Keep
         // those from before the load, so that a deletion during the load counts.
-        String fingerprint = keyspace.fingerprintOf(text) + Payload.parentTokensIn(oldPayload);
+        String fingerprint =
+                keyspace.fingerprintOf(text) + PayloadHeader.parse(oldPayload).parentTokens();
         ExpiringPayload expiring =
                 ExpiringPayload.of(Payload.withFingerprint(loaded.payload(), fingerprint, value), spec, timeAndRandom);
         readState = readState.afterLoad(expiring.payload());
-        new EntryWriter(entries, legacyGuard)
-                .store(
-                        keyspace,
-                        valueKey,
-                        legacyGuard.guardKeyFor(keyspace, key, text),
-                        readState,
-                        expiring.ttlMillis())
+        new EntryWriter(entries)
+                .store(keyspace, valueKey, readState, expiring.ttlMillis())
                 .toCompletableFuture()
                 .join();
         refreshCount.increment();
@@ -150,15 +143,13 @@ public final class Refreshes<K, V> {
         Keyspace verified = verifier.verify(statements, keyspace.parentTokens()::contains);
         return verified != null
                 && Objects.equals(verified.label(), keyspace.label())
-                && Objects.equals(verified.label(), Payload.labelIn(oldPayload));
+                && Objects.equals(
+                        verified.label(), PayloadHeader.parse(oldPayload).label());
     }
 
     /**
      * Reads the value again, and tries to mark it if it is still due. Returns the next state, whose step is LOAD on success; null if there
      * is nothing to refresh.
-     *
-     * <p>The value must still be valid: it must match the gate (a database row that changes with each Redis failover) and the token at the
-     * generation key (which is deleted to clear the cache).
      */
     private @Nullable ReadState markForRefresh(Keyspace keyspace, RedisKey valueKey, RedisKey generationKey) {
         GateState gateState = gate.currentState();
@@ -174,7 +165,7 @@ public final class Refreshes<K, V> {
         ReadState readState = ReadOnlyLookup.peek(initial, valueKey, generationKey, each -> entries.get(each.key()));
         if (readState == null
                 || readState.nextStep() != ReadState.Step.HIT
-                || Payload.refreshAtMillis(String.valueOf(readState.payload())) > nowMillis()) {
+                || PayloadHeader.parse(String.valueOf(readState.payload())).refreshAtMillis() > nowMillis()) {
             return null;
         }
         readState = readState.startRefresh(nowMillis() + spec.maxLoadMillis());

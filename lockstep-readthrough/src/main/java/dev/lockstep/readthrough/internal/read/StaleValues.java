@@ -3,9 +3,11 @@ package dev.lockstep.readthrough.internal.read;
 import dev.lockstep.readthrough.internal.follow.TokenKeeper;
 import dev.lockstep.readthrough.internal.format.KeyText;
 import dev.lockstep.readthrough.internal.format.Payload;
+import dev.lockstep.readthrough.internal.format.PayloadHeader;
 import dev.lockstep.readthrough.internal.gate.OutageDetector;
 import dev.lockstep.readthrough.internal.protocol.EntryReply;
 import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
+import dev.lockstep.readthrough.internal.protocol.GateState;
 import dev.lockstep.readthrough.internal.protocol.GateState.SlotEpoch;
 import dev.lockstep.readthrough.internal.protocol.ReadState;
 import dev.lockstep.readthrough.internal.protocol.StaleIfError;
@@ -54,17 +56,21 @@ public final class StaleValues<V> {
      */
     Supplier<@Nullable LookupResult<V>> lookUp(Keyspace keyspace, KeyText keyText) {
         GateSnapshot last = outages.snapshotDuringOutage(policy);
-        if (last == null || (keyText.isNormalized() && !last.state().allowsNormalizedKeys())) {
+        if (last == null) {
             return () -> null;
         }
         RedisKey valueKey = keyspace.valueKey(keyText);
         RedisKey generationKey = keyspace.generationKeyFor(valueKey);
-        ReadState start =
-                ReadState.start(last.state(), valueKey.slot(), generationKey.slot(), "", keyspace.generationPolicy());
+        GateState gate = last.state();
         CompletableFuture<@Nullable String> payload = read(valueKey, last)
                 .thenCombine(
                         read(generationKey, last),
-                        (value, generation) -> StaleIfError.payload(start, value, generation));
+                        (value, generation) -> ReadState.payloadIfHit(
+                                gate.epochAt(valueKey.slot()),
+                                value,
+                                gate.epochAt(generationKey.slot()),
+                                generation,
+                                keyspace.generationPolicy()));
         CompletableFuture<@Nullable String> fingerprint = fingerprintOf(keyspace, keyText, last);
         return () -> {
             String found = payload.join();
@@ -87,8 +93,8 @@ public final class StaleValues<V> {
             SlotEpoch epoch = last.state().epochAt(parent.key().slot());
             fingerprint = fingerprint.thenCombine(
                     read(parent.key(), last),
-                    (before, reply) -> ParentGenerations.append(
-                            before, ParentGenerations.validGeneration(reply, epoch, parent.policy())));
+                    (before, reply) ->
+                            PayloadHeader.appendToken(before, parent.policy().validToken(reply, epoch)));
         }
         return fingerprint;
     }

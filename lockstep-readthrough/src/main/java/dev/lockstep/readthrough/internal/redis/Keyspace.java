@@ -4,7 +4,7 @@ import dev.lockstep.readthrough.Namespace;
 import dev.lockstep.readthrough.ValueCodec;
 import dev.lockstep.readthrough.internal.format.Digest;
 import dev.lockstep.readthrough.internal.format.KeyText;
-import dev.lockstep.readthrough.internal.format.Payload;
+import dev.lockstep.readthrough.internal.format.PayloadHeader;
 import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
 import dev.lockstep.readthrough.internal.support.CacheConfig;
 import java.util.ArrayList;
@@ -16,7 +16,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Builds the Redis keys of one {@link Namespace} of a cache. Values are at {@code NAMESPACE:KEY}. Cheap to create, so no process keeps
+ * Builds the Redis keys of one {@link Namespace} of a cache. Values are at {@code PREFIX:KEY}. Cheap to create, so no process keeps
  * state per namespace.
  *
  * <p>A value is valid only while it carries the namespace's current <em>generation token</em>, a random ID stored at a generation key. So a
@@ -30,6 +30,7 @@ public final class Keyspace {
 
     private final String cacheName;
     private final String namespace;
+    private final String prefix;
     /** The format and TTL of the generation tokens. */
     private final GenerationPolicy generationPolicy;
     /**
@@ -86,15 +87,21 @@ public final class Keyspace {
         this.labeling = labeling;
         this.cacheName = cacheName;
         this.namespace = namespace;
+        prefix = prefixOf(namespace);
         this.generationPolicy = generationPolicy;
         this.variantFingerprint = variantFingerprint;
         this.parents = parents;
         this.parentTokens = parentTokens;
     }
 
+    /** The suffix keeps the values apart from those of Spring's own cache. It follows the name, so that one ACL pattern covers both. */
+    private static String prefixOf(String namespace) {
+        return namespace.contains(":~") ? namespace : namespace + Namespace.SUFFIX;
+    }
+
     /** The keyspace of another namespace of this cache. It uses {@code otherPolicy} unless the namespaces have the same name. */
     public Keyspace forNamespace(Namespace other, GenerationPolicy otherPolicy) {
-        boolean sameName = other.name().equals(namespace);
+        boolean sameName = prefixOf(other.name()).equals(prefix);
         if (sameName && other.variant().isEmpty() && other.parents().isEmpty()) {
             return this;
         }
@@ -195,7 +202,9 @@ public final class Keyspace {
 
     /** As {@link #forStoredLabel}, but parses the payload only if this cache labels its entries. */
     public @Nullable Keyspace forStoredPayload(String payload) {
-        return labeling == null ? this : forStoredLabel(Payload.labelIn(payload));
+        return labeling == null
+                ? this
+                : forStoredLabel(PayloadHeader.parse(payload).label());
     }
 
     /** The fingerprint of a key's entry, up to its parent tokens. */
@@ -205,8 +214,7 @@ public final class Keyspace {
         }
         // Readers without parents ignore the tokens in a value, so the F hides a value with a follower's tokens from
         // them.
-        String label = label();
-        return key.fingerprint() + "F" + (label == null ? "" : Payload.encodeLabel(label));
+        return PayloadHeader.appendLabel(key.fingerprint() + "F", label());
     }
 
     /** The format of the values under these keys. */
@@ -218,9 +226,7 @@ public final class Keyspace {
     /** Returns a key's Redis name and fingerprint. The fingerprint is a hash that is stored with the value, and must match on a read. */
     public KeyText textOf(Object key) {
         KeyText text = KeyText.of(key);
-        return variantFingerprint.isEmpty()
-                ? text
-                : new KeyText(text.name(), text.fingerprint() + variantFingerprint, text.isNormalized());
+        return variantFingerprint.isEmpty() ? text : new KeyText(text.name(), text.fingerprint() + variantFingerprint);
     }
 
     /**
@@ -233,28 +239,16 @@ public final class Keyspace {
     }
 
     public RedisKey valueKey(KeyText key) {
-        return RedisKey.of(namespace + ":" + key.name());
+        return valueKeyNamed(key.name());
     }
 
-    /**
-     * The Redis key from the plain {@code toString()}, without normalizing sets, maps or decimals. Used for keys from the change log, and
-     * for compatibility with Lockstep's first release.
-     */
-    public RedisKey unnormalizedKey(Object key) {
-        return RedisKey.of(namespace + ":" + key);
+    /** The Redis key of a {@linkplain KeyText#name key's name}. */
+    public RedisKey valueKeyNamed(String name) {
+        return RedisKey.of(prefix + ":" + name);
     }
 
-    /** The Redis keys that a writer deletes: each key's normalized name, and its unnormalized name if that differs. */
-    public List<RedisKey> keysToDelete(Collection<?> keys) {
-        List<RedisKey> redisKeys = new ArrayList<>(keys.size());
-        for (Object key : keys) {
-            KeyText text = KeyText.of(key);
-            redisKeys.add(valueKey(text));
-            if (!key.toString().equals(text.name())) {
-                redisKeys.add(unnormalizedKey(key));
-            }
-        }
-        return redisKeys;
+    public List<RedisKey> valueKeysOf(Collection<?> keys) {
+        return keys.stream().map(this::valueKeyOf).toList();
     }
 
     /** The key of the generation token that this value must carry. */
@@ -270,7 +264,7 @@ public final class Keyspace {
     private RedisKey generationKey(int index) {
         RedisKey generationKey = generationKeys[index];
         if (generationKey == null) {
-            RedisKey redisKey = RedisKey.of(STATE_PREFIX + namespace + ":" + index);
+            RedisKey redisKey = RedisKey.of(STATE_PREFIX + prefix + ":" + index);
             // The lock name omits the index, so that all generation keys share one lock.
             generationKey = new RedisKey(
                     redisKey.key(),
@@ -283,6 +277,11 @@ public final class Keyspace {
 
     public String namespace() {
         return namespace;
+    }
+
+    /** What the Redis keys of the values begin with. */
+    public String prefix() {
+        return prefix;
     }
 
     public List<ParentToken> parentTokens() {

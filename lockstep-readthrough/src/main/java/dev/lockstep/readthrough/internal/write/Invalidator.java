@@ -114,7 +114,8 @@ public final class Invalidator {
                 }
                 case DELETE -> {
                     deletions.send(state);
-                    GateSnapshot snapshot = transaction == null ? gate.readFresh() : transactions.readGate(transaction);
+                    GateSnapshot snapshot = gate.rejoinIfRemoved(
+                            transaction == null ? gate.readFresh() : transactions.readGate(transaction));
                     leaseNanos = Math.max(leaseNanos, maxLeaseNanos(snapshot, leaseIds));
                     state = deletions.await(state, snapshot);
                 }

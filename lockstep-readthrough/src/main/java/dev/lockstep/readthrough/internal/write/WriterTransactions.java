@@ -3,6 +3,7 @@ package dev.lockstep.readthrough.internal.write;
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.Dialect;
+import dev.lockstep.readthrough.internal.jdbc.GateTable;
 import dev.lockstep.readthrough.internal.jdbc.IsolationChecks;
 import dev.lockstep.readthrough.internal.jdbc.Sql;
 import dev.lockstep.readthrough.internal.jdbc.SqlErrors;
@@ -17,7 +18,7 @@ import java.util.function.LongSupplier;
 
 /**
  * The statements that the cache runs inside an application's write transaction. It takes the locks that stop readers from caching the
- * changed keys, verifies that they are on the primary, and reads the gate (the row that records which Redis entries are valid).
+ * changed keys, verifies that they are on the primary, and reads the gate.
  *
  * <p>A writer holds a connection of the application's pool, so it never waits for another one.
  */
@@ -104,7 +105,10 @@ public final class WriterTransactions {
     private GateSnapshot toSnapshot(String row, long queriedAtNanos) throws DatabaseException {
         int space = row.indexOf(' ');
         return gate.snapshots()
-                .updateForWriter(Long.parseLong(row.substring(0, space)), row.substring(space + 1), queriedAtNanos);
+                .updateForWriter(
+                        Long.parseLong(row.substring(0, space)),
+                        GateTable.parse(row.substring(space + 1)),
+                        queriedAtNanos);
     }
 
     private String readGateInTransaction(Connection transaction) throws SQLException {

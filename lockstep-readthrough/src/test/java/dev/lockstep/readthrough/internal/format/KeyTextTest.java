@@ -72,10 +72,8 @@ class KeyTextTest {
     }
 
     @Test
-    void aKeyIsRenamedOnlyIfTheFirstReleaseCouldNameIt() {
-        assertThat(KeyText.of(new BigDecimal("1.50")).isNormalized()).isTrue();
+    void aWholeDecimalIsTheSameKeyAsItsInteger() {
         assertThat(KeyText.of(new BigDecimal("150"))).isEqualTo(KeyText.of(150));
-        assertThat(KeyText.of(new Key(1, new byte[] {1})).isNormalized()).isFalse();
     }
 
     @Test

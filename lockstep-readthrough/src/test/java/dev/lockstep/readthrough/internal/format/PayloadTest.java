@@ -21,9 +21,9 @@ class PayloadTest {
         assertThat(Payload.decode(plain, TEXT)).isEqualTo(value);
         assertThat(Payload.decode(due, TEXT)).isEqualTo(value);
         assertThat(Payload.decode(marked, TEXT)).isEqualTo(value);
-        assertThat(Payload.refreshAtMillis(plain)).isEqualTo(Long.MAX_VALUE);
-        assertThat(Payload.refreshAtMillis(due)).isEqualTo(1_800_000_000_000L);
-        assertThat(Payload.refreshAtMillis(marked)).isEqualTo(1_800_000_000_500L);
+        assertThat(PayloadHeader.parse(plain).refreshAtMillis()).isEqualTo(Long.MAX_VALUE);
+        assertThat(PayloadHeader.parse(due).refreshAtMillis()).isEqualTo(1_800_000_000_000L);
+        assertThat(PayloadHeader.parse(marked).refreshAtMillis()).isEqualTo(1_800_000_000_500L);
         assertThat(Payload.withRefreshTime(marked, 1_800_000_000_000L)).isEqualTo(due);
     }
 
@@ -32,7 +32,7 @@ class PayloadTest {
         String marked = Payload.withRefreshId(
                 Payload.withRefreshTime(Payload.withFingerprint("=a~b", "key", "a~b"), 17), 18, "b7");
 
-        assertThat(Payload.refreshAtMillis(marked)).isEqualTo(18);
+        assertThat(PayloadHeader.parse(marked).refreshAtMillis()).isEqualTo(18);
         assertThat(Payload.decodeVerified(marked, "key", TEXT)).isEqualTo("a~b");
         assertThatThrownBy(() -> Payload.decodeVerified(marked, "other", TEXT)).hasMessageContaining("a different key");
     }
@@ -49,6 +49,6 @@ class PayloadTest {
     @ValueSource(strings = {"", "red", "@", "@17", "@17:b7"})
     void whatIsNeitherIsRefused(String payload) {
         assertThatThrownBy(() -> Payload.decode(payload, TEXT)).isInstanceOf(IllegalArgumentException.class);
-        assertThat(Payload.refreshAtMillis(payload)).isPositive();
+        assertThat(PayloadHeader.parse(payload).refreshAtMillis()).isPositive();
     }
 }

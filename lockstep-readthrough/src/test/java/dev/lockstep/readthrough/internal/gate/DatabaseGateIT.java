@@ -10,6 +10,8 @@ import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.TestDatabase;
 import dev.lockstep.readthrough.internal.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.protocol.GateState;
+import dev.lockstep.readthrough.internal.protocol.GateText;
+import dev.lockstep.readthrough.internal.protocol.RunningFormat;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
@@ -18,6 +20,7 @@ import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.Topology;
 import java.util.BitSet;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
@@ -116,6 +119,79 @@ class DatabaseGateIT {
 
             assertThat(gate.readFresh().state().epochAt(0).epochId()).isEqualTo("again");
             assertThat(gate.readFresh().knownSinceNanos(0)).isEqualTo(GateSnapshot.VALIDITY_NANOS);
+        }
+    }
+
+    private DatabaseGate gateOfFormat(int format, AtomicLong clock) throws Exception {
+        return new DatabaseGate(pool, () -> redis, clock::get, () -> "n" + NUMBER.incrementAndGet(), format);
+    }
+
+    private static boolean isClosed(DatabaseGate gate) throws Exception {
+        return gate.readFresh().state().epochAt(0).isClosed();
+    }
+
+    /** Lets two seconds pass, and waits until the gate has renewed its format. */
+    private static void awaitRenewal(DatabaseGate gate, int format, AtomicLong clock) throws Exception {
+        RunningFormat before = gate.readFresh().state().formats().get(format - 1);
+        clock.addAndGet(TimeUnit.SECONDS.toNanos(2));
+        await().until(() -> !gate.readFresh().state().formats().contains(before));
+    }
+
+    @Test
+    void nobodyCachesWhileProcessesOfTwoFormatsRun() throws Exception {
+        AtomicLong clock = new AtomicLong();
+        try (LogLines log = new LogLines(DatabaseGate.class.getName());
+                DatabaseGate newer = gateOfFormat(2, clock)) {
+            String epochId = newer.lastKnownState().epochAt(0).epochId();
+            try (DatabaseGate older = gateOfFormat(1, clock)) {
+                while (clock.get() < 2 * FormatRoster.SILENCE_NANOS) {
+                    assertThat(List.of(isClosed(older), isClosed(newer))).containsOnly(true);
+                    awaitRenewal(older, 1, clock);
+                }
+                assertThat(log.lines())
+                        .anyMatch(line -> line.contains("formats [1, 2]") && line.contains("has format 1"))
+                        .anyMatch(line -> line.contains("formats [1, 2]") && line.contains("has format 2"));
+            }
+
+            newer.readFresh();
+            clock.addAndGet(FormatRoster.SILENCE_NANOS);
+
+            await().until(() -> !isClosed(newer));
+            assertThat(newer.lastKnownState().epochAt(0).epochId()).isNotEqualTo(epochId);
+        }
+    }
+
+    @Test
+    void cachingResumesOnlyAfterTheLastTransactionOfTheOtherFormat() throws Exception {
+        AtomicLong clock = new AtomicLong();
+        try (var writer = database.open()) {
+            writer.setAutoCommit(false);
+            try (DatabaseGate older = gateOfFormat(1, clock)) {
+                older.locks().acquire(writer, BitSet.valueOf(new long[] {0b100}));
+            }
+            try (DatabaseGate newer = gateOfFormat(2, clock)) {
+                while (clock.get() < 2 * FormatRoster.SILENCE_NANOS) {
+                    awaitRenewal(newer, 2, clock);
+                    assertThat(isClosed(newer)).isTrue();
+                }
+
+                writer.commit();
+
+                await().until(() -> !isClosed(newer));
+            }
+        }
+    }
+
+    @Test
+    void aWriterWhoseFormatWasRemovedClosesAllSlotsBeforeItCommits() throws Exception {
+        try (DatabaseGate gate = gate()) {
+            GateSnapshot ofOthers = GateSnapshot.first(GateText.parse("0:theirs:aa near9002:x:0"), 5, 0, 0);
+            database.run("update lockstep_gate set version = 5, state = replace(state, 'near9001:', 'near9002:')");
+
+            GateState state = gate.rejoinIfRemoved(ofOthers).state();
+
+            assertThat(state.epochAt(0).isClosed()).isTrue();
+            assertThat(state.formats()).extracting(RunningFormat::number).containsExactly(1, 2);
         }
     }
 

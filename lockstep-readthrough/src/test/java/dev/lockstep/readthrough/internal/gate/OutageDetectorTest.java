@@ -23,7 +23,7 @@ class OutageDetectorTest {
     @Test
     void anOutageLastsWhileThePoolMayStillBeReconnecting() throws DatabaseException {
         GateSnapshots snapshots = new GateSnapshots(nanos::get);
-        snapshots.update(new GateRow(1, GateState.INITIAL.serialize(), true), nanos.incrementAndGet());
+        snapshots.update(new GateRow(1, GateState.INITIAL, true), nanos.incrementAndGet());
         // Only the first probe fails.
         try (OutageDetector detector = new OutageDetector(snapshots, () -> probes.incrementAndGet() > 1, nanos::get)) {
             for (int count = 1; count <= 3; count++) {

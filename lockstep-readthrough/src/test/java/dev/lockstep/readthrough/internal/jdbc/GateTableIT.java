@@ -1,11 +1,14 @@
 package dev.lockstep.readthrough.internal.jdbc;
 
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.TestDatabase;
+import dev.lockstep.readthrough.internal.protocol.GateState;
+import dev.lockstep.readthrough.internal.protocol.GateText;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
@@ -15,6 +18,7 @@ import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -55,17 +59,17 @@ class GateTableIT {
     @Test
     void itCountsOnceSomebodyHasChangedIt() throws SQLException {
         GateRow first = gate.read(own);
-        assertThat(first).isEqualTo(new GateRow(0, "", false));
-        assertThat(gate.compareAndSet(own, first, "open 17")).isTrue();
-        assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
+        assertThat(first).isEqualTo(new GateRow(0, GateState.INITIAL, false));
+        assertThat(gate.compareAndSet(own, first, open(17))).isTrue();
+        assertThat(gate.read(own)).isEqualTo(new GateRow(1, open(17), true));
     }
 
     @Test
     void whoSawAnOlderVersionChangesNothing() throws SQLException {
         GateRow first = gate.read(own);
-        gate.compareAndSet(own, first, "open 17");
-        assertThat(gate.compareAndSet(own, first, "open 18")).isFalse();
-        assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
+        gate.compareAndSet(own, first, open(17));
+        assertThat(gate.compareAndSet(own, first, open(18))).isFalse();
+        assertThat(gate.read(own)).isEqualTo(new GateRow(1, open(17), true));
     }
 
     @Test
@@ -81,7 +85,7 @@ class GateTableIT {
             for (Future<Integer> one : all) {
                 made += one.get();
             }
-            assertThat(gate.read(own)).isEqualTo(new GateRow(made, "x".repeat(made), true));
+            assertThat(gate.read(own)).isEqualTo(new GateRow(made, open(made), true));
             assertThat(made).isGreaterThanOrEqualTo(changes);
         } finally {
             threads.shutdownNow();
@@ -92,7 +96,7 @@ class GateTableIT {
         int made = 0;
         try (Connection connection = database.open()) {
             for (GateRow seen; (seen = gate.read(connection)).version() < until; ) {
-                made += gate.compareAndSet(connection, seen, seen.state() + "x") ? 1 : 0;
+                made += gate.compareAndSet(connection, seen, open((int) seen.version() + 1)) ? 1 : 0;
             }
         }
         return made;
@@ -101,12 +105,12 @@ class GateTableIT {
     /** A server that has started again, or has taken over, finds another mark. */
     @Test
     void whatTheDatabaseMayHaveForgottenDoesNotCount() throws SQLException {
-        gate.compareAndSet(own, gate.read(own), "open 17");
+        gate.compareAndSet(own, gate.read(own), open(17));
         database.run("update lockstep_gate set state = replace(state, 'near9999:', 'near9999:other')");
         GateRow forgotten = gate.read(own);
-        assertThat(forgotten).isEqualTo(new GateRow(1, "open 17", false));
-        gate.compareAndSet(own, forgotten, "open 18");
-        assertThat(gate.read(own)).isEqualTo(new GateRow(2, "open 18", true));
+        assertThat(forgotten).isEqualTo(new GateRow(1, open(17), false));
+        gate.compareAndSet(own, forgotten, open(18));
+        assertThat(gate.read(own)).isEqualTo(new GateRow(2, open(18), true));
 
         database.run(database.kind.isMysql() ? "update lockstep_gate set state = ''" : "delete from lockstep_alive");
         assertThat(gate.read(own).isValid()).isFalse();
@@ -116,14 +120,16 @@ class GateTableIT {
     @Test
     void aRowThatSpeaksForALaterVersionDoesNotCount() throws SQLException {
         assumeThat(database.kind.isMysql()).as("has only one table").isFalse();
-        gate.compareAndSet(own, gate.read(own), "open 17");
+        gate.compareAndSet(own, gate.read(own), open(17));
         database.run("update lockstep_alive set since = 2");
-        assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", false));
+        assertThat(gate.read(own)).isEqualTo(new GateRow(1, open(17), false));
     }
 
     @Test
     void aLongStateIsKeptAsItIs() throws SQLException {
-        String state = "0-16383 17 \"'\\ ".repeat(16_000);
+        GateState state = GateText.parse(IntStream.range(0, 4000)
+                .mapToObj(slot -> slot + ":n" + slot + ":" + "a".repeat(40))
+                .collect(joining(" ")));
         gate.compareAndSet(own, gate.read(own), state);
         assertThat(gate.read(own).state()).isEqualTo(state);
     }
@@ -136,7 +142,7 @@ class GateTableIT {
         assertThatThrownBy(() -> gate.read(own))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContainingAll("REPEATABLE READ", "is in a transaction", "in autocommit mode", "Use");
-        assertThatThrownBy(() -> gate.compareAndSet(own, seen, "open 17")).isInstanceOf(DatabaseException.class);
+        assertThatThrownBy(() -> gate.compareAndSet(own, seen, open(17))).isInstanceOf(DatabaseException.class);
     }
 
     @Test
@@ -166,7 +172,7 @@ class GateTableIT {
                             ? "set default_transaction_read_only = on"
                             : "set session transaction read only");
         }
-        assertThatThrownBy(() -> gate.compareAndSet(own, seen, "open 17"))
+        assertThatThrownBy(() -> gate.compareAndSet(own, seen, open(17)))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContainingAll(
                         "is read-only", "connection to the primary", "requires a read-write connection");
@@ -193,7 +199,7 @@ class GateTableIT {
                     database.run(line.substring(3).replace("...", whom));
                 }
             }
-            assertThat(gate.compareAndSet(app, gate.read(app), "open 17")).isTrue();
+            assertThat(gate.compareAndSet(app, gate.read(app), open(17))).isTrue();
             assertThat(gate.read(app).isValid()).isTrue();
             WriterLocks locks = new WriterLocks(database.kind, "");
             locks.verifyTable(app);
@@ -216,5 +222,9 @@ class GateTableIT {
             }
             database.run("drop user " + whom);
         }
+    }
+
+    private static GateState open(int epoch) {
+        return GateText.parse("0:n" + epoch + ":aa");
     }
 }

@@ -19,8 +19,8 @@ class GateDecisionTest {
     private static final SlotRange UPPER = new SlotRange(8192, 16383);
 
     private static String decided(String gate, long now, ObservedShard... sights) {
-        GateSnapshot belief = GateSnapshot.first(GateState.parse(gate), 1, AT - 1, AT);
-        return GateDecision.nextState(belief, List.of(sights), now, "new").serialize();
+        GateSnapshot belief = GateSnapshot.first(GateText.parse(gate), 1, AT - 1, AT);
+        return GateText.format(GateDecision.nextState(belief, List.of(sights), now, "new"));
     }
 
     private static ObservedShard sight(SlotRange slots, String replicationId, @Nullable String parent) {
@@ -69,15 +69,15 @@ class GateDecisionTest {
         for (int i = 0; i < GateDecision.MAX_SLOT_RANGES; i++) {
             statements.add(new GateState.SlotEpoch(2 * i, "n" + i, "aa"));
         }
-        String gate = new GateState(statements).serialize();
+        String gate = GateText.format(new GateState(statements));
         assertThat(decided(gate, LATER, sight(new SlotRange(1, 1), "bb", null)))
                 .isEqualTo("0:new:aa 1:new:bb 2:new:aa");
     }
 
     @Test
     void closesAllThatAPrimaryHasWhoIsAway() {
-        GateState gate = GateState.parse("0:n1:aa 100:n2:bb 200:n3:aa 300:n4:");
-        assertThat(GateDecision.closeSlots(gate, List.of(5), "new").serialize())
+        GateState gate = GateText.parse("0:n1:aa 100:n2:bb 200:n3:aa 300:n4:");
+        assertThat(GateText.format(GateDecision.closeSlots(gate, List.of(5), "new")))
                 .isEqualTo("0:new: 100:n2:bb 200:new: 300:n4:");
         assertThat(GateDecision.closeSlots(gate, List.of(400), "new")).isEqualTo(gate);
         assertThat(GateDecision.closeSlots(GateState.INITIAL, List.of(LOWER.first()), "new"))

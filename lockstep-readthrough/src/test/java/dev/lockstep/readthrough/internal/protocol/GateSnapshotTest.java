@@ -7,8 +7,8 @@ import org.junit.jupiter.api.Test;
 
 class GateSnapshotTest {
 
-    private static final GateState ONE = GateState.parse("0:n1:aa");
-    private static final GateState OTHER = GateState.parse("0:n1:aa 100:n2:bb");
+    private static final GateState ONE = GateText.parse("0:n1:aa");
+    private static final GateState OTHER = GateText.parse("0:n1:aa 100:n2:bb");
 
     @Test
     void endsBeforeSomebodyWhoWaitsForThat() {

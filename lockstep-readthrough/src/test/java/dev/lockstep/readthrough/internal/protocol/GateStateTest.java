@@ -10,13 +10,13 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class GateStateTest {
 
-    private static final GateState THREE = GateState.parse("0:n1:aa 5461:n2:bb 10923:n3:");
+    private static final GateState THREE = GateText.parse("0:n1:aa 5461:n2:bb 10923:n3:");
 
     @Test
     void keepsItsText() {
-        assertThat(THREE.serialize()).isEqualTo("0:n1:aa 5461:n2:bb 10923:n3:");
-        assertThat(GateState.parse("")).isEqualTo(GateState.INITIAL);
-        assertThat(GateState.parse(GateState.INITIAL.serialize())).isEqualTo(GateState.INITIAL);
+        assertThat(GateText.format(THREE)).isEqualTo("0:n1:aa 5461:n2:bb 10923:n3:");
+        assertThat(GateText.parse("")).isEqualTo(GateState.INITIAL);
+        assertThat(GateText.parse(GateText.format(GateState.INITIAL))).isEqualTo(GateState.INITIAL);
     }
 
     @Test
@@ -32,14 +32,14 @@ class GateStateTest {
 
     @Test
     void changesSomeSlotsAndNoOthers() {
-        assertThat(THREE.withReplicationId(new SlotRange(100, 6000), "cc", "n4").serialize())
+        assertThat(GateText.format(THREE.withReplicationId(new SlotRange(100, 6000), "cc", "n4")))
                 .isEqualTo("0:n1:aa 100:n4:cc 6001:n2:bb 10923:n3:");
-        assertThat(THREE.withReplicationId(new SlotRange(16383, 16383), "cc", "n4")
-                        .serialize())
+        assertThat(GateText.format(THREE.withReplicationId(new SlotRange(16383, 16383), "cc", "n4")))
                 .isEqualTo("0:n1:aa 5461:n2:bb 10923:n3: 16383:n4:cc");
-        assertThat(THREE.withReplicationId(SlotRange.ALL, "", "n4").serialize()).isEqualTo("0:n4:");
-        assertThat(THREE.withNewEpoch("n4").serialize()).isEqualTo("0:n4:aa 5461:n4:bb 10923:n4:");
-        assertThat(Gates.continued(THREE, "aa", "dd").serialize()).isEqualTo("0:n1:dd 5461:n2:bb 10923:n3:");
+        assertThat(GateText.format(THREE.withReplicationId(SlotRange.ALL, "", "n4")))
+                .isEqualTo("0:n4:");
+        assertThat(GateText.format(THREE.withNewEpoch("n4"))).isEqualTo("0:n4:aa 5461:n4:bb 10923:n4:");
+        assertThat(GateText.format(Gates.continued(THREE, "aa", "dd"))).isEqualTo("0:n1:dd 5461:n2:bb 10923:n3:");
     }
 
     @ParameterizedTest
@@ -60,7 +60,7 @@ class GateStateTest {
                 "99999999999:n1:aa"
             })
     void refusesWhatItCannotRead(String text) {
-        assertThatThrownBy(() -> GateState.parse(text))
+        assertThatThrownBy(() -> GateText.parse(text))
                 .isInstanceOf(IllegalArgumentException.class)
                 .hasMessageContaining("set state = ''");
     }

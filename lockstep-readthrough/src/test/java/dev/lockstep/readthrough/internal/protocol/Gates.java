@@ -39,7 +39,7 @@ record Gates(Scope scope, Map<GateState, GateSnapshot> beliefs) {
                     .distinct()
                     .collect(
                             Collectors.toMap(number -> number, number -> Long.valueOf(number.replaceFirst(".*X", ""))));
-            return new GateSnapshot(any, 0, 0, since);
+            return new GateSnapshot(any, 0, 0, new FirstSeenTimes(since));
         });
     }
 
@@ -87,7 +87,7 @@ record Gates(Scope scope, Map<GateState, GateSnapshot> beliefs) {
                     world.withGate(next),
                     "somebody names history %s in the gate: %s",
                     node.replicationId(),
-                    next.serialize());
+                    GateText.format(next));
         }
         if (node.planned() != null) {
             GateState continued = continued(gate, node.planned(), node.replicationId());
@@ -96,7 +96,7 @@ record Gates(Scope scope, Map<GateState, GateSnapshot> beliefs) {
                         world.withGate(continued),
                         "history %s continues in the gate: %s",
                         node.replicationId(),
-                        continued.serialize());
+                        GateText.format(continued));
             }
         }
     }

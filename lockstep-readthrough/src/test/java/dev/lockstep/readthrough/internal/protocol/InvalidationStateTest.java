@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 /** What a driver does in the cases that it meets every day. {@link ProtocolIT} has all others. */
 class InvalidationStateTest {
 
-    private static final GateSnapshot BELIEF = GateSnapshot.first(GateState.parse("0:n1:aa 100:n2:bb"), 1, 10, 20);
+    private static final GateSnapshot BELIEF = GateSnapshot.first(GateText.parse("0:n1:aa 100:n2:bb"), 1, 10, 20);
 
     private final InvalidationState locked =
             InvalidationState.start(Set.of(5, 105)).advance();
@@ -30,7 +30,7 @@ class InvalidationStateTest {
         InvalidationState half = locked.afterDelete(Map.of(5, "aa", 105, "cc"), BELIEF, true);
         assertThat(half.nextStep()).isEqualTo(Step.DELETE);
         assertThat(half.pendingSlots()).containsExactly(105);
-        GateSnapshot changed = BELIEF.updatedWith(GateState.parse("0:n1:aa 100:n3:cc"), 2, 30, 40);
+        GateSnapshot changed = BELIEF.updatedWith(GateText.parse("0:n1:aa 100:n3:cc"), 2, 30, 40);
         InvalidationState done = half.afterDelete(Map.of(), changed, true);
         assertThat(done.nextStep()).as("nothing older bears the new number").isEqualTo(Step.WAIT);
         assertThat(done.epochsKnownSinceNanos()).isEqualTo(40);

@@ -69,7 +69,7 @@ final class Outages implements Exploration.Model<Outages.State> {
             steps.to(
                     new State(world, gate, world.committed(), state.hadSilentCommit),
                     "a process loses the database, and keeps the gate %s",
-                    gate.serialize());
+                    GateText.format(gate));
         }
     }
 
@@ -124,7 +124,8 @@ final class Outages implements Exploration.Model<Outages.State> {
         ReadState start = ReadState.start(lastGate, KEY, CACHE, "Z");
         for (Place place : Place.of(world, KEY)) {
             EntryReply key = reply(place.in(world), KEY, start.keyEpoch());
-            String payload = StaleIfError.payload(start, key, name(world, start));
+            String payload = ReadState.payloadIfHit(
+                    start.keyEpoch(), key, start.generationEpoch(), name(world, start), start.generationPolicy());
             if (payload == null) {
                 continue;
             }

@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 /** What a driver does in the cases that it meets every day. {@link ProtocolIT} has all others. */
 class ReadStateTest {
 
-    private static final GateState GATE = GateState.parse("0:n1:aa 100:n2:bb");
+    private static final GateState GATE = GateText.parse("0:n1:aa 100:n2:bb");
     private static final EntryReply NAME = new EntryReply("Nn2:blue", "bb");
 
     private final ReadState begun = ReadState.start(GATE, 5, 105, "x");

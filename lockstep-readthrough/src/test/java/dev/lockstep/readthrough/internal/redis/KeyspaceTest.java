@@ -20,12 +20,12 @@ class KeyspaceTest {
 
     @Test
     void keysReadAsPeopleWouldWriteThem() {
-        assertThat(cells.valueKeyOf(17).key()).isEqualTo("prices:17");
-        assertThat(cells.valueKeyOf("a b").key()).isEqualTo("prices:a b");
-        assertThat(cells.valueKeyOf(new Place("x", 3)).key()).isEqualTo("prices:Place[shop=x, shelf=3]");
+        assertThat(cells.valueKeyOf(17).key()).isEqualTo("prices:~v2:17");
+        assertThat(cells.valueKeyOf("a b").key()).isEqualTo("prices:~v2:a b");
+        assertThat(cells.valueKeyOf(new Place("x", 3)).key()).isEqualTo("prices:~v2:Place[shop=x, shelf=3]");
         assertThat(cells.valueKeyOf("价格").key().getBytes(StandardCharsets.ISO_8859_1))
-                .isEqualTo("prices:价格".getBytes(StandardCharsets.UTF_8));
-        assertThat(cells.valueKeyOf("价格").slot()).isEqualTo(SlotHash.getSlot("prices:价格"));
+                .isEqualTo("prices:~v2:价格".getBytes(StandardCharsets.UTF_8));
+        assertThat(cells.valueKeyOf("价格").slot()).isEqualTo(SlotHash.getSlot("prices:~v2:价格"));
     }
 
     static List<Object> nameless() {

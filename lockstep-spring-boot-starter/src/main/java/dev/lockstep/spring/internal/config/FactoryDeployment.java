@@ -184,7 +184,7 @@ public final class FactoryDeployment {
                     "STARTTLS is not supported: Lockstep uses TLS from the start of a connection. Remove"
                             + " startTls(), or set lockstep.enabled=false");
         }
-        SslVerifyMode verify = verifyMode();
+        SslVerifyMode verify = clientConfiguration.getVerifyMode();
         SslOptions options = clientConfiguration
                 .getClientOptions()
                 .map(ClientOptions::getSslOptions)
@@ -201,15 +201,6 @@ public final class FactoryDeployment {
         SSLEngine engine = context.newEngine(ByteBufAllocator.DEFAULT);
         engine.setSSLParameters(options.createSSLParameters());
         return new SSLParameters(engine.getEnabledCipherSuites(), engine.getEnabledProtocols());
-    }
-
-    @SuppressWarnings("deprecation") // Spring Data Redis 3.3 has only isVerifyPeer()
-    private SslVerifyMode verifyMode() {
-        try {
-            return clientConfiguration.getVerifyMode();
-        } catch (NoSuchMethodError e) {
-            return clientConfiguration.isVerifyPeer() ? SslVerifyMode.FULL : SslVerifyMode.NONE;
-        }
     }
 
     /** The TLS context from the options that Spring made of an {@code SslBundle}. */

@@ -16,7 +16,7 @@ public final class VersionCheck implements Condition {
 
     @SuppressWarnings("InlineFormatString")
     private static final String UPGRADE_BOOT = """
-            Lockstep needs Spring Boot 3.3 or newer, but found %s. Upgrade it:
+            Lockstep needs Spring Boot 3.5 or newer, but found %s. Upgrade it:
               Maven, in spring-boot-starter-parent or the imported spring-boot-dependencies: <version>3.5.16</version>
               Gradle: id("org.springframework.boot") version "3.5.16"
             """;
@@ -31,13 +31,14 @@ public final class VersionCheck implements Condition {
 
     @Override
     public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
-        if (!ClassUtils.isPresent(
-                "io.lettuce.core.api.sync.RedisFunctionCommands", RedisClient.class.getClassLoader())) {
-            throw tooOld("Lettuce 6.3", RedisClient.class, "lettuce.version", "lettuce-core");
+        if (!ClassUtils.isPresent("io.lettuce.core.HGetExArgs", RedisClient.class.getClassLoader())) {
+            throw tooOld("Lettuce 6.6", RedisClient.class, "lettuce.version", "lettuce-core");
         }
-        if (!ClassUtils.hasMethod(LettuceConnectionFactory.class, "isEarlyStartup")) {
+        if (!ClassUtils.isPresent(
+                "org.springframework.data.redis.core.types.Expirations",
+                LettuceConnectionFactory.class.getClassLoader())) {
             throw tooOld(
-                    "Spring Data Redis 3.3",
+                    "Spring Data Redis 3.5",
                     LettuceConnectionFactory.class,
                     "spring-data-bom.version",
                     "spring-data-redis");
@@ -48,7 +49,7 @@ public final class VersionCheck implements Condition {
     private static IllegalStateException tooOld(String required, Class<?> library, String property, String artifact) {
         String boot = String.valueOf(SpringBootVersion.getVersion());
         String found = library.getPackage().getImplementationVersion();
-        String advice = boot.matches("(2|3\\.[0-2])\\..*")
+        String advice = boot.matches("(2|3\\.[0-4])\\..*")
                 ? UPGRADE_BOOT.formatted(boot)
                 : USE_MANAGED_VERSION.formatted(
                         required, found == null ? "an older one" : found, boot, property, artifact);

@@ -28,8 +28,8 @@ public final class WebServerPool {
     private static OptionalInt maxThreads(ConfigurableListableBeanFactory beans, Environment environment) {
         Binder binder = Binder.get(environment);
         ClassLoader loader = beans.getBeanClassLoader();
-        boolean virtual = Runtime.version().feature() >= 21
-                && binder.bind("spring.threads.virtual.enabled", Boolean.class).orElse(false);
+        boolean virtual =
+                binder.bind("spring.threads.virtual.enabled", Boolean.class).orElse(false);
         if (virtual || !ClassUtils.isPresent(FACTORY_TYPE, loader)) {
             return OptionalInt.empty();
         }

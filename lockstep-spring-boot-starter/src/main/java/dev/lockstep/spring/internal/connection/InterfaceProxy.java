@@ -5,10 +5,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A dynamic proxy for an interface whose methods differ between releases of Spring Data and Lettuce. {@code NativeHints} must
- * list the interface.
- */
+/** A dynamic proxy for an interface whose methods differ between releases of Spring Data and Lettuce. */
 public interface InterfaceProxy {
 
     @Nullable

@@ -151,7 +151,7 @@ public final class DatabaseCaches
                             + (settings.follow().isEmpty() || settings.database() == Level.PREPARE
                                     ? ""
                                     : ", follows " + String.join(", ", settings.follow()))
-                            + (settings.rollout() ? ", rollout" : "")
+                            + (settings.isRollingOut() ? ", rollout" : "")
                             + (group.fillsOnPut() ? ", fill-on-put" : "")
                             + (settings.strict() ? ", strict" : "")
                             + (staleIfError == null ? "" : ", stale-if-error " + staleIfError.toSeconds() + " s")

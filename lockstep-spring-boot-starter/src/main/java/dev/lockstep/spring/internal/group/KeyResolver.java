@@ -3,7 +3,6 @@ package dev.lockstep.spring.internal.group;
 import dev.lockstep.readthrough.Namespace;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.LockstepConnectionFactory;
-import dev.lockstep.spring.database.LockstepDatabaseProperties.KeyLayout;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
 import dev.lockstep.spring.internal.BeanMethod;
@@ -24,8 +23,6 @@ import java.util.List;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.data.redis.serializer.RedisSerializationContext.SerializationPair;
@@ -38,9 +35,8 @@ import org.springframework.util.StringUtils;
  *   <li>Each key prefix, which may depend on the tenant, becomes a {@link Namespace}.
  *   <li>Clearing one of a namespace's <em>parents</em> clears it too, which emulates Spring's clearing by pattern.
  *   <li>A namespace's <em>variant</em> keeps values apart that share a Redis key here but would not in Spring.
- *   <li>The <em>layout</em> of Redis keys is shared ({@code prices:17}) or separate ({@code prices:~v2:17}).
  *   <li><em>Plain</em> entries are those of Spring's ordinary cache ({@code prices::17}). During a migration from that cache (the level
- *       prepare, then the setting rollout), evictions cover plain entries and both layouts.
+ *       prepare, then the setting rollout), evictions cover plain entries too.
  *   <li>A <em>group</em> is the set of caches that one configured name or pattern covers.
  * </ul>
  *
@@ -49,19 +45,13 @@ import org.springframework.util.StringUtils;
  */
 public final class KeyResolver {
 
-    private static final Logger log = LoggerFactory.getLogger(KeyResolver.class);
-
-    /** Follows the prefix, so that an ACL for the cache's keys covers both layouts. */
-    private static final String SEPARATE_SUFFIX = ":~v2";
-
     private static final Pattern TRAILING_ZERO = Pattern.compile("\\.\\d*0(?!\\d)");
 
     /**
-     * The value serializer, key prefix and namespace names that the group's first resolver computed at startup. The group's
+     * The value serializer, key prefix, cache name and namespace that the group's first resolver computed at startup. The group's
      * {@code ReadThrough} is opened with them.
      */
-    private record StartupState(
-            SerializationPair<Object> format, String prefix, String sharedNamespace, String separateNamespace) {}
+    private record StartupState(SerializationPair<Object> format, String prefix, String cacheName, String namespace) {}
 
     private final CacheGroup group;
     /** Builds keys and serializes values exactly as Spring's ordinary cache would. */
@@ -76,8 +66,6 @@ public final class KeyResolver {
     /** Tells apart equal keys that Spring would store on different servers. */
     private final String serverVariant;
 
-    private final KeyLayout layout;
-    private final List<KeyLayout> evictedLayouts;
     private final boolean isMigrating;
     private final boolean evictsPlain;
     private final boolean hasStartupFormat;
@@ -101,35 +89,23 @@ public final class KeyResolver {
         Cache decorated =
                 definition.isTransactionAware() ? new TransactionAwareCacheDecorator(plainEvictions) : plainEvictions;
         ordinaryCache = isPrepareLevel ? decorated : null;
-        layout = settings.keyLayout();
-        isMigrating = ordinaryCache != null || settings.rollout();
+        isMigrating = ordinaryCache != null || settings.isRollingOut();
         // Applications also read Spring's keys by template, and rely on evictions to remove them.
         evictsPlain = isMigrating || !definition.isAutoConfigured();
-        evictedLayouts = isMigrating || settings.layoutRollout() ? List.of(KeyLayout.values()) : List.of(layout);
         startup = rootResolver == null ? createStartupState() : rootResolver.startup;
         hasStartupFormat = startup.format() == definition.configuration().getValueSerializationPair();
-        defaultNamespace = startupNamespace(layout);
+        defaultNamespace = startup.namespace();
         allPrefixesNamespace = group.rootName() + ":~all";
     }
 
     private StartupState createStartupState() {
         String prefix = orElse(springFormat::prefix, group.rootName() + "::");
-        String shared = namespaceNameOf(prefix, KeyLayout.SHARED);
-        if (group.settings.rollout() && layout == KeyLayout.SHARED && prefix.equals(shared + ":")) {
-            log.warn(
-                    "With the prefix '{}', the database cache '{}' uses the same Redis keys as a plain Spring cache,"
-                            + " but a different value format. During a rolling deployment, old instances may overwrite its"
-                            + " entries or fail to read them. To avoid this, deploy to all instances with database=prepare or"
-                            + " rollout=true first, and then set {}.key-layout=separate",
-                    prefix,
-                    group.pattern,
-                    group.propertyPrefix());
-        }
+        String name = stemOf(prefix);
         return new StartupState(
                 springFormat.getCacheConfiguration().getValueSerializationPair(),
                 prefix,
-                shared,
-                orElse(() -> namespaceNameOf(prefix, KeyLayout.SEPARATE), shared + SEPARATE_SUFFIX));
+                name,
+                orElse(() -> namespaceNameOf(prefix), name + Namespace.SUFFIX));
     }
 
     /** The prefix of this cache on a thread that has no tenant, as at the start. */
@@ -157,7 +133,7 @@ public final class KeyResolver {
 
     /** The cache's name in meters and messages. */
     public String cacheName() {
-        return startup.sharedNamespace();
+        return startup.cacheName();
     }
 
     /** A view of the group's cache that reads and writes values in this cache's format. */
@@ -191,20 +167,15 @@ public final class KeyResolver {
         return defaultNamespace;
     }
 
-    /** The prefix of Spring's plain keys; null if it is empty, cannot be computed without a tenant, or is also this cache's prefix. */
+    /** The prefix of Spring's plain keys; null if it is empty, or cannot be computed without a tenant. */
     public @Nullable String distinctSpringPrefix() {
         String prefix = orElse(springFormat::prefix, "");
-        return prefix.isEmpty() || prefix.equals(defaultNamespace + ":") ? null : prefix;
-    }
-
-    private String startupNamespace(KeyLayout keyLayout) {
-        return keyLayout == KeyLayout.SHARED ? startup.sharedNamespace() : startup.separateNamespace();
+        return prefix.isEmpty() ? null : prefix;
     }
 
     /** An eviction that clears the namespaces of all prefixes, but no plain entries. */
     public Eviction evictionOfAllPrefixes() {
-        List<Namespace> namespaces = new ArrayList<>(List.of(Namespace.of(allPrefixesNamespace)));
-        evictedLayouts.forEach(keyLayout -> namespaces.add(Namespace.of(startupNamespace(keyLayout))));
+        List<Namespace> namespaces = List.of(Namespace.of(allPrefixesNamespace), Namespace.of(defaultNamespace));
         return new Eviction(group, springFormat.getName(), namespaces, null, null);
     }
 
@@ -220,8 +191,8 @@ public final class KeyResolver {
     /** Converts an application's key to its text and namespace, using the calling thread's prefix. */
     public ResolvedKey resolve(Object key) {
         String prefix = springFormat.prefix();
-        String text = textOf(prefix, key, layout);
-        String name = namespaceNameOf(prefix, layout);
+        String text = textOf(prefix, key);
+        String name = namespaceNameOf(prefix);
         List<String> parents = parentsOf(prefix);
         if (!name.equals(defaultNamespace)) {
             parents.add(allPrefixesNamespace);
@@ -240,15 +211,13 @@ public final class KeyResolver {
     }
 
     /**
-     * Computes an eviction now, while the caller's tenant is known. It lists the namespaces, the key in each layout, and any plain
-     * eviction.
+     * Computes an eviction now, while the caller's tenant is known. It lists the namespaces, the key, and any plain eviction.
      *
      * @param key null for all entries under the caller's prefix
      */
     public Eviction eviction(@Nullable Object key) {
         String prefix = springFormat.prefix();
-        List<Namespace> namespaces = new ArrayList<>();
-        evictedLayouts.forEach(keyLayout -> namespaces.add(Namespace.of(namespaceNameOf(prefix, keyLayout))));
+        List<Namespace> namespaces = new ArrayList<>(List.of(Namespace.of(namespaceNameOf(prefix))));
         if (key == null && matchesOtherPrefixes(prefix)) {
             namespaces.addAll(evictionOfAllPrefixes().namespaces());
         }
@@ -260,22 +229,13 @@ public final class KeyResolver {
                 namespaces,
                 key == null || isPattern || StructuredKey.hasUnstableText(key)
                         ? null
-                        : evictedLayouts.stream()
-                                .map(keyLayout -> StructuredKey.of(key, textOf(prefix, key, keyLayout)))
-                                .toList(),
+                        : List.of(StructuredKey.of(key, textOf(prefix, key))),
                 evictsPlain ? plainEviction(prefix, isPattern ? null : key) : null);
     }
 
     /** The eviction for keys whose plain entries the application deletes itself; null keys mean all under the prefix. */
     public Eviction evictionOfDeleted(String prefix, @Nullable List<Object> keys) {
-        return new Eviction(
-                group,
-                springFormat.getName(),
-                evictedLayouts.stream()
-                        .map(keyLayout -> Namespace.of(namespaceNameOf(prefix, keyLayout)))
-                        .toList(),
-                keys,
-                null);
+        return new Eviction(group, springFormat.getName(), List.of(Namespace.of(namespaceNameOf(prefix))), keys, null);
     }
 
     private Runnable plainEviction(String prefix, @Nullable Object key) {
@@ -298,15 +258,9 @@ public final class KeyResolver {
         }
     }
 
-    /**
-     * The text of a key. In the separate layout, applies any case folding of the key serializer, so that keys that it treats as equal evict
-     * each other.
-     */
-    private String textOf(String prefix, Object key, KeyLayout keyLayout) {
+    /** The text of a key, with any case folding of the key serializer, so that keys that it treats as equal evict each other. */
+    private String textOf(String prefix, Object key) {
         String text = springFormat.textOf(key);
-        if (keyLayout == KeyLayout.SHARED) {
-            return text;
-        }
         String serialized = new String(springFormat.redisKeyOf(prefix + text), StandardCharsets.UTF_8);
         String tail = serialized.substring(Math.max(0, serialized.length() - text.length()));
         return tail.equalsIgnoreCase(text) ? tail : text;
@@ -319,10 +273,13 @@ public final class KeyResolver {
                 || (startup.prefix().startsWith(prefix) && !startup.prefix().equals(prefix));
     }
 
-    private String namespaceNameOf(String prefix, KeyLayout keyLayout) {
+    private String stemOf(String prefix) {
         String stem = StringUtils.trimTrailingCharacter(prefix, ':');
-        String name = stem.isBlank() ? springFormat.getName() : stem;
-        return keyLayout == KeyLayout.SHARED ? name : name + SEPARATE_SUFFIX + serializerSuffix(prefix + "*");
+        return stem.isBlank() ? springFormat.getName() : stem;
+    }
+
+    private String namespaceNameOf(String prefix) {
+        return stemOf(prefix) + Namespace.SUFFIX + serializerSuffix(prefix + "*");
     }
 
     /**
@@ -341,15 +298,6 @@ public final class KeyResolver {
      */
     private String variantOf(String prefix, Object key, String text) {
         String variant = serializerSuffix(prefix + text);
-        if (!variant.isEmpty() && layout == KeyLayout.SHARED && group.shouldLog("key serializer")) {
-            log.info(
-                    "The cache '{}' has a custom key serializer or RedisCacheWriter. If it adds a tenant ID to the"
-                            + " keys, tenants overwrite each other's entries, which lowers the hit rate. To give each"
-                            + " tenant its own keys, set {}.key-layout=separate (with layout-rollout=true until all"
-                            + " instances have that setting)",
-                    springFormat.getName(),
-                    group.propertyPrefix());
-        }
         if (!prefix.equals(startup.prefix()) && !separatorOf(prefix).equals(separatorOf(startup.prefix()))) {
             variant += " " + prefix;
         }
@@ -382,13 +330,13 @@ public final class KeyResolver {
             return parents;
         }
         if (prefix.startsWith(startup.prefix())) {
-            parents.add(namespaceNameOf(startup.prefix(), layout));
+            parents.add(namespaceNameOf(startup.prefix()));
         }
         for (int end = 1; end < prefix.length(); end++) {
             if (isDelimiter(prefix.charAt(end - 1)) && !isDelimiter(prefix.charAt(end))) {
                 String shorter = prefix.substring(0, end);
                 if (shorter.contains(patternStem) && !startup.prefix().startsWith(shorter)) {
-                    parents.add(namespaceNameOf(shorter, layout));
+                    parents.add(namespaceNameOf(shorter));
                 }
             }
         }

@@ -3,7 +3,6 @@ package dev.lockstep.spring.internal.report;
 import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.internal.EffectiveSettings;
-import dev.lockstep.spring.internal.config.ClientProperties;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.spring.internal.reflect.PrivateField;
 import java.util.ArrayList;
@@ -102,17 +101,13 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
                 hasWarning |= status.bypassesLockstep();
             }
         }
-        ClientProperties client = beans.getBean(ClientProperties.class);
         // A lazy factory may still use Lockstep, so "no factory uses it" is reported only once all are created.
         if (allCreated || !factories.isEmpty()) {
             ignored.putAll(
                     factories.isEmpty()
                             ? IgnoredSettings.withoutFactory(context.getEnvironment())
                             : IgnoredSettings.withFactories(
-                                    factories,
-                                    context.getEnvironment(),
-                                    beans.getBean(LockstepProperties.class),
-                                    client));
+                                    factories, context.getEnvironment(), beans.getBean(LockstepProperties.class)));
         }
         if (RedissonConfiguration.isRequested(context.getEnvironment())
                 && !beans.containsBeanDefinition(RedissonConfiguration.BEAN)) {
@@ -164,7 +159,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
                             + " qualifier");
         }
         if (RedissonConfiguration.isApplicable(beans)
-                && !beans.getBean(ClientProperties.class).replaceRedissonFactory()) {
+                && !beans.getBean(LockstepProperties.class).replaceRedissonFactory()) {
             return new FactoryStatus(WITHOUT_LOCKSTEP + RedissonConfiguration.PROPERTY + " is false", false);
         }
         if (type == LettuceConnectionFactory.class) {

@@ -3,7 +3,6 @@ package dev.lockstep.spring.internal.report;
 import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.internal.ForeignVariableBindHandler;
-import dev.lockstep.spring.internal.config.ClientProperties;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.ClientOptions;
@@ -57,10 +56,7 @@ public final class IgnoredSettings {
 
     /** Maps each property that is set, but has no effect on any of these factories, to the reason. */
     static Map<String, String> withFactories(
-            List<LockstepConnectionFactory> factories,
-            Environment environment,
-            LockstepProperties lockstepProperties,
-            ClientProperties client) {
+            List<LockstepConnectionFactory> factories, Environment environment, LockstepProperties lockstepProperties) {
         Map<String, String> ignored = new TreeMap<>();
         PROPERTIES_BY_REASON.forEach((reason, names) -> {
             List<String> configured = names.stream()
@@ -74,7 +70,7 @@ public final class IgnoredSettings {
         if (environment.containsProperty(TIMEOUT_PROPERTY) && lockstepProperties.timeout() != null) {
             ignored.put(TIMEOUT_PROPERTY, "lockstep.timeout replaces it");
         }
-        if (StringUtils.hasText(client.preferReplicas())
+        if (StringUtils.hasText(lockstepProperties.preferReplicas())
                 && factories.stream().noneMatch(LockstepConnectionFactory::readsFromReplicas)) {
             ignored.put(
                     "lockstep.prefer-replicas",
@@ -103,7 +99,6 @@ public final class IgnoredSettings {
         BindHandler tracking = new ForeignVariableBindHandler(new BoundPropertiesTrackingBindHandler(
                 property -> ignored.put(property.getName().toString(), "No connection factory uses Lockstep")));
         Binder.get(environment).bind("lockstep", Bindable.of(LockstepProperties.class), tracking);
-        Binder.get(environment).bind("lockstep", Bindable.of(ClientProperties.class), tracking);
         ignored.remove("lockstep.enabled");
         ignored.remove(RedissonConfiguration.PROPERTY);
         return ignored;

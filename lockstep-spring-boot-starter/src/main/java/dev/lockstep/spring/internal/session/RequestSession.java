@@ -25,8 +25,7 @@ import reactor.core.publisher.Mono;
  * The read-your-writes session of one HTTP request, across all connection factories.
  *
  * <p>The request brings a <em>token</em> with one <em>part</em> per Redis deployment: the replication positions that its user has seen
- * there. Reads use only servers that have reached them. After a write, the response carries an updated token. The <em>main</em> deployment
- * is that of the primary factory bean; earlier releases of Lockstep understand only its part.
+ * there. Reads use only servers that have reached them. After a write, the response carries an updated token.
  *
  * <p>Costs nothing until the request calls Redis. Thread-safe.
  */
@@ -146,22 +145,16 @@ public final class RequestSession {
                 .forEachOrdered(parts::add);
         downstreamHasWritten = true;
         sessions.values().forEach(session -> session.applyToken(parts, allFactories));
-        TokenPartMatcher main = allFactories.main();
-        if (main != null && parts.stream().filter(main::owns).count() > 1) {
-            sessionFor(main.factory()); // a local session merges these parts, since earlier releases read only one
-        }
     }
 
     /** The current token; null if there is nothing to pass on. May wait for a server. */
     public @Nullable String token() {
-        TokenPartMatcher main = ensureInitialized().main();
+        ensureInitialized();
         List<TokenPart> allParts;
         Map<FactorySession, List<TokenPart>> appliedBySession = new LinkedHashMap<>();
-        FactorySession mainSession;
         synchronized (this) {
             allParts = new ArrayList<>(parts);
             sessions.values().forEach(session -> appliedBySession.put(session, session.appliedParts()));
-            mainSession = main == null ? null : sessions.get(main.factory().lockstep());
         }
         // Not under the lock: currentPart() may wait for a reply, and the I/O thread may need the lock.
         List<TokenPart> localParts = new ArrayList<>();
@@ -173,25 +166,13 @@ public final class RequestSession {
                 allParts.removeIf(part -> applied.contains(part) && (currentPart != null || !part.isPrimaryOnly()));
             }
             if (currentPart != null) {
-                // The main deployment's part goes last; see encode().
-                localParts.add(session == mainSession ? localParts.size() : 0, currentPart);
+                localParts.add(currentPart);
             }
         });
         allParts.remove(TokenPart.UNREADABLE);
         allParts.removeAll(localParts);
         allParts.addAll(localParts);
-        return allParts.isEmpty() ? null : encode(allParts, main);
-    }
-
-    /** The last part of the main deployment is the one that earlier releases will read. */
-    private static String encode(List<TokenPart> allParts, @Nullable TokenPartMatcher main) {
-        TokenPart mainPart = null;
-        for (int i = allParts.size() - 1; main != null && mainPart == null && i >= 0; i--) {
-            if (!allParts.get(i).isPrimaryOnly() && main.owns(allParts.get(i))) {
-                mainPart = main.withLocalNames(allParts.remove(i));
-            }
-        }
-        return TokenCodec.encode(allParts, mainPart, RequestSession::warnOfLengthOnce);
+        return allParts.isEmpty() ? null : TokenCodec.encode(allParts, RequestSession::warnOfLengthOnce);
     }
 
     private static void warnOfLengthOnce() {

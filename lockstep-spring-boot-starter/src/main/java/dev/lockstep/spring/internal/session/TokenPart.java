@@ -28,7 +28,7 @@ public record TokenPart(String deploymentId, Map<String, Position> positions) {
         return new TokenPart(deploymentId, Map.of());
     }
 
-    /** Ignores the shard labels, which a token preserves only for clusters. */
+    /** Ignores the shard labels, since services may have different names for a shard. */
     boolean isEquivalentTo(TokenPart other) {
         return deploymentId.equals(other.deploymentId)
                 && Set.copyOf(positions.values()).equals(Set.copyOf(other.positions.values()));

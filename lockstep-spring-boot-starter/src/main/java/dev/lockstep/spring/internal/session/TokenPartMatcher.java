@@ -40,10 +40,6 @@ public final class TokenPartMatcher {
         return DigestUtils.md5DigestAsHex(text.getBytes(StandardCharsets.UTF_8)).substring(0, count);
     }
 
-    LockstepConnectionFactory factory() {
-        return factory;
-    }
-
     /** 16 hexadecimal digits, the same in each process that is configured with the same addresses. */
     String deploymentId() {
         return deploymentId;

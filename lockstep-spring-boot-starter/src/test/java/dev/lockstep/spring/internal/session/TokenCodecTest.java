@@ -3,7 +3,6 @@ package dev.lockstep.spring.internal.session;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.client.SessionToken;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.net.HttpCookie;
@@ -15,7 +14,7 @@ import java.util.Map;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
-/** One text holds what was seen of several deployments, and released pods find the main one in it. */
+/** One text holds what was seen of several deployments. */
 class TokenCodecTest {
 
     private static TokenPart cluster(int number, int shards) {
@@ -26,53 +25,44 @@ class TokenCodecTest {
         return new TokenPart("%016x".formatted(number), positions);
     }
 
-    private static String write(TokenPart main, TokenPart... others) {
-        String text = TokenCodec.encode(List.of(others), main, () -> {});
+    private static String write(TokenPart... parts) {
+        String text = TokenCodec.encode(List.of(parts), () -> {});
         assertThat(SessionCookie.of(text, true, "/shop").toString()).hasSizeLessThan(4096);
         return text;
     }
 
     @Test
-    void releasedPodsFindTheMainPartAndNothingElse() {
-        String text = write(cluster(1, 2), cluster(2, 3), cluster(3, 0));
-        assertThat(SessionToken.parse(text))
-                .isEqualTo(TokenCodec.toSessionToken(cluster(1, 2).positions()));
-        assertThat(TokenCodec.decode(text)).containsExactly(cluster(2, 3), cluster(3, 0), cluster(1, 2));
+    void eachPartIsAnIdAndASessionToken() {
+        String text = write(cluster(1, 2), cluster(3, 0));
+
+        assertThat(text)
+                .isEqualTo("0000000000000001:"
+                        + TokenCodec.toSessionToken(cluster(1, 2).positions()) + "|0000000000000003:1");
+        assertThat(TokenCodec.decode(text)).containsExactly(cluster(1, 2), cluster(3, 0));
     }
 
+    /** Reads of the other deployments then go to their primaries, as do all reads with an unreadable token. */
     @Test
-    void releasedPodsIgnoreATokenWithoutAMainPart() {
-        String text = write(null, cluster(2, 3));
-        assertThatThrownBy(() -> SessionToken.parse(text)).isInstanceOf(IllegalArgumentException.class);
-        assertThat(TokenCodec.decode(text)).containsExactly(cluster(2, 3));
-    }
+    void aStoredCookieYieldsThePositionsOfThePrimaryFactoryOrIsUnreadable() throws IOException {
+        List<String> cookies = Files.readAllLines(Path.of("src/test/resources/stored/df8f11e3/cookies.txt")).stream()
+                .map(header -> HttpCookie.parse(header).getFirst().getValue())
+                .toList();
+        TokenPart unidentified =
+                new TokenPart(TokenPart.NO_DEPLOYMENT_ID, cluster(1, 2).positions());
 
-    /** The first has format 1. The others have format 2, with a main part and without. */
-    @Test
-    void storedCookiesAreReadWhole() throws IOException {
-        List<HttpCookie> cookies =
-                Files.readAllLines(Path.of("src/test/resources/stored/df8f11e3/cookies.txt")).stream()
-                        .map(header -> HttpCookie.parse(header).get(0))
-                        .toList();
-
-        assertThat(cookies).extracting(HttpCookie::getName).containsOnly(RequestSession.COOKIE);
-        assertThat(cookies.stream().map(cookie -> TokenCodec.decode(cookie.getValue())))
-                .containsExactly(
-                        List.of(new TokenPart(
-                                TokenPart.NO_DEPLOYMENT_ID, cluster(1, 2).positions())),
-                        List.of(cluster(2, 2), cluster(3, 0), cluster(1, 2)),
-                        List.of(cluster(2, 2)));
+        assertThat(TokenCodec.decode(cookies.get(0))).containsExactly(unidentified);
+        assertThat(TokenCodec.decode(cookies.get(1))).containsExactly(unidentified);
+        assertThatThrownBy(() -> TokenCodec.decode(cookies.get(2))).isInstanceOf(IllegalArgumentException.class);
     }
 
     @Test
     void whatDoesNotFitGoesUntold() {
         assertThat(TokenCodec.decode(write(cluster(1, 40), cluster(2, 3), cluster(3, 30))))
-                .containsExactlyInAnyOrder(cluster(1, 40), cluster(2, 3), cluster(3, 0));
+                .containsExactlyInAnyOrder(cluster(1, 0), cluster(2, 3), cluster(3, 30));
         assertThat(TokenCodec.decode(write(cluster(1, 100), cluster(2, 3))))
                 .containsExactlyInAnyOrder(cluster(1, 0), cluster(2, 3));
-        TokenPart[] many = IntStream.range(2, 200).mapToObj(i -> cluster(i, 1)).toArray(TokenPart[]::new);
-        assertThat(TokenCodec.decode(write(cluster(1, 1), many)))
-                .containsExactly(TokenPart.primaryOnly(TokenPart.ALL_DEPLOYMENTS));
+        TokenPart[] many = IntStream.range(1, 300).mapToObj(i -> cluster(i, 1)).toArray(TokenPart[]::new);
+        assertThat(TokenCodec.decode(write(many))).containsExactly(TokenPart.primaryOnly(TokenPart.ALL_DEPLOYMENTS));
     }
 
     @Test
@@ -86,7 +76,7 @@ class TokenCodecTest {
                 } catch (IllegalArgumentException refused) {
                     continue;
                 }
-                parts.forEach(part -> write(part.isPrimaryOnly() ? null : part, parts.get(0)));
+                write(parts.toArray(TokenPart[]::new));
             }
         }
     }
