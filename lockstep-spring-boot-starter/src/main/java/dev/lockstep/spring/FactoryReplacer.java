@@ -7,7 +7,9 @@ import dev.lockstep.spring.internal.config.FactoryDeployment;
 import dev.lockstep.spring.internal.config.MasterReplicaNodesProperty;
 import dev.lockstep.spring.internal.config.RedissonConfiguration;
 import dev.lockstep.spring.internal.config.WebServerPool;
+import dev.lockstep.spring.internal.connection.FactoryClient;
 import dev.lockstep.spring.internal.connection.KeyEventSetting;
+import dev.lockstep.spring.internal.connection.ViewFactory;
 import dev.lockstep.spring.internal.report.IgnoredSettings;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Promise;
@@ -71,12 +73,12 @@ final class FactoryReplacer
         if (!durability.isEnabled()) {
             return;
         }
-        factory.internals().initialConnection().await();
+        factory.client().initialConnection().await();
         // unkeptPromises() maps each guarantee that the endpoint cannot support to the reason.
         String reason = factory.lockstep().topology().unkeptPromises().get(Promise.DURABLE_WRITES);
         if (reason != null && !factory.lockstep().topology().isReplicaEndpoint()) {
             throw StartupFailures.of("lockstep.durability.replicas is " + durability.replicas() + ", but "
-                    + factory.internals().deployment() + " would reject every write, because " + reason + " (see"
+                    + factory.client().deployment() + " would reject every write, because " + reason + " (see"
                     + " docs/reference/conditions.md). Remove the property, or use an endpoint that reports its replication"
                     + " state");
         }
@@ -126,13 +128,13 @@ final class FactoryReplacer
         LockstepProperties properties = beans.getBean(LockstepProperties.class);
         IgnoredSettings.warnOfOptions(original.getClientConfiguration());
         // The view factory applies the read routing and write durability that the properties configure.
-        ViewFactory views = ViewFactory.of(
-                properties, original.getClientConfiguration().getReadFrom(), properties.preferReplicas());
+        ViewFactory views =
+                ViewFactory.of(properties, original.getClientConfiguration().getReadFrom());
         // A rollback is a failover that undoes data that a session has seen. Held calls are queued while there is no
         // primary.
         Lockstep.Builder builder = Lockstep.builder(deployment)
                 .onRollback(properties.onRollback())
-                .timeoutWithoutFailover(LockstepConnectionFactory.commandTimeout(original))
+                .timeoutWithoutFailover(FactoryClient.commandTimeout(original))
                 .shareWaitingLimit(properties.shareWaitingLimit());
         Optional.ofNullable(properties.waitForFailover()).ifPresent(builder::waitForFailover);
         Optional.ofNullable(properties.held().calls()).ifPresent(builder::heldCalls);
@@ -154,9 +156,8 @@ final class FactoryReplacer
         customizers().forEach(customizer -> customizer.customize(builder));
         Duration noReplicasWait =
                 name.equals(RedissonConfiguration.BEAN) ? RedissonConfiguration.retryTime(beans) : Duration.ZERO;
-        // Connect in the background, so that the application starts even if Redis is down.
         return new LockstepConnectionFactory(
-                builder.connectLater(), deployment, views, keyEventSetting, original, noReplicasWait);
+                new FactoryClient(builder, deployment, views, keyEventSetting, original, noReplicasWait));
     }
 
     /** Divides the web server's threads among the factories that lack a primary now. */

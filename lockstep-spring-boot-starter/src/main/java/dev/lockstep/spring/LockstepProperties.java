@@ -128,7 +128,8 @@ public record LockstepProperties(
             return !replicas.strip().matches("0+");
         }
 
-        dev.lockstep.client.Durability policy() {
+        /** The same, as the client's setting. */
+        public dev.lockstep.client.Durability policy() {
             dev.lockstep.client.Durability policy = policy(replicas.strip());
             return timeout == null || replicas.strip().equals("0") ? policy : policy.within(timeout);
         }

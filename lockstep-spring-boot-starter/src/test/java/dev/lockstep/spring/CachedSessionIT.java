@@ -9,7 +9,6 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.spring.cache.LockstepCacheAutoConfiguration;
 import dev.lockstep.spring.internal.session.RequestSession;
 import dev.lockstep.spring.internal.session.SessionFactories;
-import dev.lockstep.spring.internal.session.TokenPartMatcher;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
@@ -117,7 +116,7 @@ class CachedSessionIT {
     }
 
     private static RequestSession request(LockstepConnectionFactory only, String token) {
-        return new RequestSession(() -> new SessionFactories(new TokenPartMatcher(only), List.of()), token);
+        return new RequestSession(() -> new SessionFactories(only.tokenMatcher(), List.of()), token);
     }
 
     private static LockstepConnectionFactory factory(ApplicationContext pod) {

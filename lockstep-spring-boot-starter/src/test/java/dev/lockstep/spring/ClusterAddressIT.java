@@ -10,7 +10,6 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.spring.internal.session.TokenCodec;
 import dev.lockstep.spring.internal.session.TokenPart;
-import dev.lockstep.spring.internal.session.TokenPartMatcher;
 import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisCredentialsProvider;
 import java.time.Duration;
@@ -160,9 +159,9 @@ class ClusterAddressIT {
                                 var factory = other.getBean(LockstepConnectionFactory.class);
                                 factory.lockstep().primary().sync().get("a");
 
-                                assertThat(new TokenPartMatcher(factory).mayOwn(part))
-                                        .isTrue();
-                                assertThat(new TokenPartMatcher(one.getBean(LockstepConnectionFactory.class))
+                                assertThat(factory.tokenMatcher().mayOwn(part)).isTrue();
+                                assertThat(one.getBean(LockstepConnectionFactory.class)
+                                                .tokenMatcher()
                                                 .withLocalNames(part)
                                                 .positions())
                                         .isEqualTo(part.positions());

@@ -12,7 +12,6 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.spring.internal.session.RequestSession;
 import dev.lockstep.spring.internal.session.SessionFactories;
-import dev.lockstep.spring.internal.session.TokenPartMatcher;
 import dev.lockstep.topology.Promise;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -141,7 +140,7 @@ class EndpointsIT {
             Applications.runner(server).run(application -> {
                 application
                         .getBean(LockstepConnectionFactory.class)
-                        .internals()
+                        .client()
                         .initialConnection()
                         .setTimeout(Duration.ofMinutes(1));
                 HealthIndicator indicator = application.getBean(HealthIndicator.class);
@@ -279,7 +278,7 @@ class EndpointsIT {
 
     /** Returns the token for the next request. */
     static String request(ApplicationContext application, String token, Runnable work) {
-        var servers = new TokenPartMatcher(application.getBean(LockstepConnectionFactory.class));
+        var servers = application.getBean(LockstepConnectionFactory.class).tokenMatcher();
         RequestSession request = new RequestSession(() -> new SessionFactories(servers, List.of()), token);
         request.bindToThread();
         try {

@@ -8,6 +8,7 @@ import dev.lockstep.spring.cache.LockstepCacheAutoConfiguration;
 import dev.lockstep.spring.cache.LockstepCacheProperties;
 import dev.lockstep.spring.database.LockstepDatabaseAutoConfiguration;
 import dev.lockstep.spring.internal.config.FactoryDeployment;
+import dev.lockstep.spring.internal.connection.ViewFactory;
 import dev.lockstep.spring.internal.report.IgnoredSettings;
 import dev.lockstep.spring.internal.report.UnboundProperties;
 import dev.lockstep.topology.Deployment;
@@ -57,8 +58,7 @@ class PropertiesTest {
     }
 
     private static Reads reads(Map<String, String> given, ReadFrom readFrom) {
-        return ViewFactory.of(properties(given), Optional.ofNullable(readFrom), null)
-                .reads();
+        return ViewFactory.of(properties(given), Optional.ofNullable(readFrom)).reads();
     }
 
     @Test

@@ -122,8 +122,8 @@ final class CacheFeatures implements AutoCloseable {
     private @Nullable Duration readTimeout(LockstepConnectionFactory factory) {
         return properties.caching().onFailure() == LockstepCacheProperties.OnFailure.FAIL
                 ? null
-                : Collections.min(List.of(
-                        properties.caching().timeout(), factory.internals().configuredTimeout()));
+                : Collections.min(
+                        List.of(properties.caching().timeout(), factory.client().configuredTimeout()));
     }
 
     Cache databaseCache(String pattern, CacheDefinition definition) {

@@ -315,7 +315,7 @@ final class CacheManagerPostProcessor
 
     @Override
     public void setKeyCommandListener(KeyCommandListener listener) {
-        extenders().get(0).context.factory().setKeyCommandListener(listener);
+        extenders().get(0).context.factory().client().setKeyCommandListener(listener);
     }
 
     @Override

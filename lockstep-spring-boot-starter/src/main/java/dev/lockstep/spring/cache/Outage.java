@@ -111,7 +111,7 @@ final class Outage {
     /** Makes a shutdown wait for the repair, as it would have waited for the caller of a change that is now deferred. */
     void delayStop() {
         if (!delaysStop.getAndSet(true)) {
-            factory.internals().delayStopUntil(ended);
+            factory.client().delayStopUntil(ended);
         }
     }
 

@@ -74,7 +74,7 @@ final class PendingClears implements AutoCloseable {
     synchronized void add(CacheScope scope) {
         if (queues.isEmpty()) {
             drained = new CompletableFuture<>();
-            factory.internals().delayStopUntil(drained);
+            factory.client().delayStopUntil(drained);
         }
         Map<CacheScope, Clear> queue = queues.computeIfAbsent(scope.cache(), any -> new LinkedHashMap<>());
         Clear clear = queue.get(scope);

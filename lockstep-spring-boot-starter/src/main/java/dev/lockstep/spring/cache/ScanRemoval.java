@@ -62,7 +62,7 @@ final class ScanRemoval {
         boolean first = cursor == ScanCursor.INITIAL;
         KeyScanCursor<byte[]> page;
         try {
-            page = factory.internals().primary().bytes().sync().scan(cursor, scanArgs);
+            page = factory.client().primary().bytes().sync().scan(cursor, scanArgs);
         } catch (NotSentException e) {
             if (first || !hasAllPrimaries()) {
                 throw e;

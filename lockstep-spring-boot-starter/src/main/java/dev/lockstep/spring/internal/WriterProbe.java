@@ -16,17 +16,20 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
  */
 public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factory, String cacheName) {
 
-    private static final ThreadLocal<@Nullable Stub> ACTIVE_STUB = new ThreadLocal<>();
+    private static final ScopedValue<Stub> ACTIVE_STUB = ScopedValue.newInstance();
     private static final byte[] SAMPLE = "lockstep-probe".getBytes(StandardCharsets.UTF_8);
 
     /** What a connection factory must return on this thread; null unless a probe is running. */
     @SuppressWarnings("ReferenceEquality")
     public static @Nullable RedisConnection stubConnection(RedisConnectionFactory requester) {
+        if (!ACTIVE_STUB.isBound()) {
+            return null;
+        }
         Stub stub = ACTIVE_STUB.get();
-        if (stub != null && stub.factory != requester) {
+        if (stub.factory != requester) {
             throw new Abort();
         }
-        return stub == null ? null : stub.proxyAs(RedisConnection.class);
+        return stub.proxyAs(RedisConnection.class);
     }
 
     /** The Redis key that the writer would GET for the calling thread; null if it reads in another way. */
@@ -52,14 +55,10 @@ public record WriterProbe(RedisCacheWriter writer, RedisConnectionFactory factor
     }
 
     private byte @Nullable [] get(byte[] key, Stub stub) {
-        Stub outer = ACTIVE_STUB.get();
-        ACTIVE_STUB.set(stub);
         try {
-            return writer.get(cacheName, key);
+            return ScopedValue.where(ACTIVE_STUB, stub).call(() -> writer.get(cacheName, key));
         } catch (Abort e) {
             return null;
-        } finally {
-            ACTIVE_STUB.set(outer);
         }
     }
 

@@ -227,7 +227,7 @@ public final class CacheFactory {
         gate.requireNotShutDown();
         if (followerSupervisor == null) {
             followerSupervisor = new FollowerSupervisor(
-                    changeLogSettings.createLogFactory(gate, timeAndRandom), gate, redis, WRITE_TIMEOUT, timeAndRandom);
+                    changeLogSettings.createLogContext(gate, timeAndRandom), gate, redis, WRITE_TIMEOUT, timeAndRandom);
         }
         return followerSupervisor;
     }
@@ -254,7 +254,8 @@ public final class CacheFactory {
         if (keeper != null) {
             outages.whileOverdue(keeper::check);
         }
-        return new StaleValues<>(spec, policy, outages, keeper, shards);
+        return new StaleValues<>(
+                spec, policy, outages, keeper == null ? StaleValues.LiveTokens.NONE : keeper::seenAlive, shards);
     }
 
     private static <K, V> Loader<K, V> failingLoader(String name) {

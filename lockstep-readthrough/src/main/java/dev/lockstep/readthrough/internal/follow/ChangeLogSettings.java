@@ -2,9 +2,9 @@ package dev.lockstep.readthrough.internal.follow;
 
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.Dialect;
-import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
 import dev.lockstep.readthrough.internal.log.FollowerTls;
 import dev.lockstep.readthrough.internal.log.GateSql;
+import dev.lockstep.readthrough.internal.log.LogContext;
 import dev.lockstep.readthrough.internal.log.Login;
 import dev.lockstep.readthrough.internal.log.MysqlTlsSettings;
 import dev.lockstep.readthrough.internal.log.Rule;
@@ -83,8 +83,8 @@ public final class ChangeLogSettings {
         return tables;
     }
 
-    public ChangeLogFactory createLogFactory(DatabaseGate gate, TimeAndRandom timeAndRandom) throws SQLException {
-        return createLogFactory(gate.dialect(), gate.schema(), timeAndRandom);
+    public LogContext createLogContext(DatabaseGate gate, TimeAndRandom timeAndRandom) throws SQLException {
+        return createLogContext(gate.dialect(), gate.schema(), timeAndRandom);
     }
 
     DataSource dataSource() {
@@ -92,7 +92,7 @@ public final class ChangeLogSettings {
     }
 
     /** @param schema that of Lockstep's tables */
-    ChangeLogFactory createLogFactory(Dialect dialect, String schema, TimeAndRandom timeAndRandom) throws SQLException {
+    LogContext createLogContext(Dialect dialect, String schema, TimeAndRandom timeAndRandom) throws SQLException {
         try (Connection connection = dataSource.getConnection()) {
             Login defaultLogin = Login.fromMetaData(connection, dialect.isMysql());
             Supplier<Login> logins = () ->
@@ -103,10 +103,10 @@ public final class ChangeLogSettings {
             if (ignoredOption != null) {
                 warnings.warnOnce("{}", ignoredOption);
             }
-            return new ChangeLogFactory(
+            return new LogContext(
                     dialect.isMysql(),
                     logins,
-                    ChangeLogFactory.schemasOf(connection, dialect.isMysql()),
+                    LogContext.schemasOf(connection, dialect.isMysql()),
                     new SetUpContext(dataSource, ofPool.toString(), refusedRules),
                     new GateSql(
                             schema,

@@ -7,8 +7,9 @@ import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.GateTable;
 import dev.lockstep.readthrough.internal.log.ChangeBuffer;
 import dev.lockstep.readthrough.internal.log.ChangeLog;
-import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
+import dev.lockstep.readthrough.internal.log.ChangeLogs;
 import dev.lockstep.readthrough.internal.log.ClearCause;
+import dev.lockstep.readthrough.internal.log.LogContext;
 import dev.lockstep.readthrough.internal.log.LogGapException;
 import dev.lockstep.readthrough.internal.log.OpenTransactionException;
 import dev.lockstep.readthrough.internal.log.Rule;
@@ -50,7 +51,7 @@ final class Follower {
      * @param invalidator deletes keys in Redis, or makes readers bypass Redis if it is unreachable
      */
     record Dependencies(
-            ChangeLogFactory logs,
+            LogContext logs,
             DatabaseGate gate,
             FollowerScripts scripts,
             PostCommitInvalidator invalidator,
@@ -113,9 +114,7 @@ final class Follower {
                 .max()
                 .orElse(0);
         heartbeatTimeoutNanos = Math.max(MIN_HEARTBEAT_TIMEOUT_NANOS, TimeUnit.MILLISECONDS.toNanos(maxTtlMillis));
-        thread = new Thread(() -> run(onEnded), "lockstep-follower");
-        thread.setDaemon(true);
-        thread.start();
+        thread = Thread.ofPlatform().name("lockstep-follower").daemon().start(() -> run(onEnded));
     }
 
     List<FollowedCache> caches() {
@@ -149,7 +148,7 @@ final class Follower {
         Map<String, List<Rule>> rulesByCache = caches.stream()
                 .filter(cache -> !cache.isAuto())
                 .collect(Collectors.toMap(FollowedCache::name, cache -> cache.rules));
-        try (ChangeLog changeLog = dependencies.logs().newLog(rulesByCache, discovery)) {
+        try (ChangeLog changeLog = ChangeLogs.create(dependencies.logs(), rulesByCache, discovery)) {
             currentLog = changeLog;
             if (!stopped) {
                 follow(changeLog, discovery);

@@ -8,8 +8,9 @@ import dev.lockstep.readthrough.internal.format.Digest;
 import dev.lockstep.readthrough.internal.gate.DatabaseGate;
 import dev.lockstep.readthrough.internal.jdbc.SqlErrors;
 import dev.lockstep.readthrough.internal.log.ChangeLog;
-import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
+import dev.lockstep.readthrough.internal.log.ChangeLogs;
 import dev.lockstep.readthrough.internal.log.FollowedSchema;
+import dev.lockstep.readthrough.internal.log.LogContext;
 import dev.lockstep.readthrough.internal.log.SettingNames;
 import dev.lockstep.readthrough.internal.log.TableDiscovery;
 import dev.lockstep.readthrough.internal.protocol.StaleIfError;
@@ -73,11 +74,7 @@ public final class FollowerSupervisor {
     private CompletableFuture<?> schemaRead = CompletableFuture.completedFuture(true);
 
     public FollowerSupervisor(
-            ChangeLogFactory logs,
-            DatabaseGate gate,
-            Lockstep redis,
-            Duration redisTimeout,
-            TimeAndRandom timeAndRandom) {
+            LogContext logs, DatabaseGate gate, Lockstep redis, Duration redisTimeout, TimeAndRandom timeAndRandom) {
         // The client need not repair writes that a Redis failover loses, since a failover invalidates the shard's
         // cache entries anyway.
         View<String, String> view = redis.primary()
@@ -142,7 +139,7 @@ public final class FollowerSupervisor {
         String errorPrefix = subject + " cannot follow the database change log"
                 + (cache.isAuto() && !cache.rules.isEmpty() ? " for the tables listed in " + SettingNames.TABLES : "")
                 + ". ";
-        try (ChangeLog probeLog = dependencies.logs().newLog(Map.of(cache.name(), cache.rules), null)) {
+        try (ChangeLog probeLog = ChangeLogs.create(dependencies.logs(), Map.of(cache.name(), cache.rules), null)) {
             ChangeLog.CheckResult checked =
                     probeLog.check(warning -> log.warn("{} may have a low hit rate. {}", subject, warning));
             // The gate is the caches' state row. Reading it updates primaryServer(), the database server that the
@@ -163,7 +160,7 @@ public final class FollowerSupervisor {
             }
         } catch (SQLException e) {
             dependencies.gate().readFresh(); // throws if the cause is a database outage
-            if (ChangeLogFactory.isLockTimeout(e)) {
+            if (LogContext.isLockTimeout(e)) {
                 throw new SQLTransientException(errorPrefix + "A table is temporarily locked: " + e.getMessage(), e);
             }
             boolean isAuthFailure = String.valueOf(e.getSQLState()).startsWith("28");
@@ -203,7 +200,7 @@ public final class FollowerSupervisor {
 
     private FollowedSchema readSchema(FollowedCache cache) throws SQLException {
         TableDiscovery discovery = new TableDiscovery(dependencies.logs(), cache.rules);
-        try (ChangeLog catalog = dependencies.logs().newLog(Map.of(), discovery)) {
+        try (ChangeLog catalog = ChangeLogs.create(dependencies.logs(), Map.of(), discovery)) {
             return discovery.schemaOf(catalog.resolve());
         }
     }
@@ -231,9 +228,7 @@ public final class FollowerSupervisor {
     }
 
     private static Thread newDaemon(Runnable task, String name) {
-        Thread daemon = new Thread(task, name);
-        daemon.setDaemon(true);
-        return daemon;
+        return Thread.ofPlatform().name(name).daemon().unstarted(task);
     }
 
     private void run() {

@@ -44,7 +44,7 @@ public record GateFailures(DataSource gateSource, ChangeLogSettings settings, Ti
             String report = SetUpReport.of(
                     failure,
                     sql,
-                    settings.createLogFactory(tables.dialect(), tables.schema(), timeAndRandom),
+                    settings.createLogContext(tables.dialect(), tables.schema(), timeAndRandom),
                     Map.of(cache, rules));
             return new DatabaseException(
                     failure.reason(),

@@ -4,6 +4,7 @@ import java.lang.reflect.Array;
 import java.lang.reflect.Field;
 import java.lang.reflect.Modifier;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -46,25 +47,28 @@ public final class ObjectFields {
 
     /** Returns a container's elements, or else an object's field values. Skips fields that the module system makes inaccessible. */
     public static List<@Nullable Object> parts(Object object) {
+        return switch (object) {
+            case Collection<?> collection -> new ArrayList<>(collection);
+            case Map<?, ?> map -> new ArrayList<>(map.entrySet());
+            case Map.Entry<?, ?> entry -> Arrays.asList(entry.getKey(), entry.getValue());
+            case Optional<?> optional -> new ArrayList<>(optional.stream().toList());
+            default -> object.getClass().isArray() ? elementsOf(object) : fieldValuesOf(object);
+        };
+    }
+
+    private static List<@Nullable Object> elementsOf(Object array) {
+        return IntStream.range(0, Array.getLength(array))
+                .mapToObj(i -> Array.get(array, i))
+                .toList();
+    }
+
+    private static List<@Nullable Object> fieldValuesOf(Object object) {
         List<@Nullable Object> parts = new ArrayList<>();
-        if (object instanceof Collection<?> collection) {
-            parts.addAll(collection);
-        } else if (object instanceof Map<?, ?> map) {
-            parts.addAll(map.entrySet());
-        } else if (object instanceof Map.Entry<?, ?> entry) {
-            parts.add(entry.getKey());
-            parts.add(entry.getValue());
-        } else if (object instanceof Optional<?> optional) {
-            optional.ifPresent(parts::add);
-        } else if (object.getClass().isArray()) {
-            IntStream.range(0, Array.getLength(object)).forEach(i -> parts.add(Array.get(object, i)));
-        } else {
-            for (Field field : of(object.getClass())) {
-                try {
-                    parts.add(field.get(object));
-                } catch (IllegalAccessException e) {
-                    // Its module is not open to this one.
-                }
+        for (Field field : of(object.getClass())) {
+            try {
+                parts.add(field.get(object));
+            } catch (IllegalAccessException e) {
+                // Its module is not open to this one.
             }
         }
         return parts;

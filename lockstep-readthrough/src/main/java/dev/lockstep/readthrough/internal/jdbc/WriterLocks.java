@@ -2,7 +2,7 @@ package dev.lockstep.readthrough.internal.jdbc;
 
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.DatabaseException.Reason;
-import dev.lockstep.readthrough.internal.log.ChangeLogFactory;
+import dev.lockstep.readthrough.internal.log.LogContext;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
@@ -174,7 +174,7 @@ public final class WriterLocks {
                 return readFreeLockIds(statement);
             }
         } catch (SQLException e) {
-            if (dialect.isMysql() && ChangeLogFactory.isLockTimeout(e)) {
+            if (dialect.isMysql() && LogContext.isLockTimeout(e)) {
                 throw new DatabaseException(
                         Reason.TABLE_LOCKED, "The entire table lockstep_lock is locked, for example by a backup.", e);
             }

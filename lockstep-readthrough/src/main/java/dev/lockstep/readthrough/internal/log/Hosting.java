@@ -1,6 +1,5 @@
 package dev.lockstep.readthrough.internal.log;
 
-import java.sql.SQLException;
 import java.util.Map;
 
 /** Who runs a database server, which decides how its settings are changed. Host names do not tell, since they may be aliases. */
@@ -27,18 +26,5 @@ enum Hosting {
             return AURORA;
         }
         return installation.contains("/rdsdbbin/") ? RDS : SELF_MANAGED;
-    }
-
-    static Hosting ofPostgres(PostgresQueries queries) throws SQLException {
-        if (!queries.queryOne("select count(*) = 2 from pg_roles where rolname in ('rds_superuser', 'rds_replication')")
-                .isTrue(0)) {
-            return SELF_MANAGED;
-        }
-        try {
-            queries.queryAll("select aurora_version()"); // not every release lists it in pg_proc
-            return AURORA;
-        } catch (SQLException e) {
-            return RDS;
-        }
     }
 }

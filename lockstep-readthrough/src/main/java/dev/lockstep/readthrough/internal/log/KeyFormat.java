@@ -69,7 +69,7 @@ public record KeyFormat(List<SqlIdentifier> variables, List<String> literals, bo
         for (String separator : literals.subList(1, last)) {
             List<List<String>> longer = new ArrayList<>();
             for (List<String> values : splits) {
-                String rest = values.get(values.size() - 1);
+                String rest = values.getLast();
                 for (int at = 0; at <= rest.length(); at++) {
                     if (rest.startsWith(separator, at)) {
                         if (longer.size() == MAX_SPLITS) {

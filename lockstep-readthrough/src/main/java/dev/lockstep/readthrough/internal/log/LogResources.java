@@ -66,9 +66,7 @@ final class LogResources implements AutoCloseable {
     }
 
     static void startReader(Runnable reader) {
-        Thread thread = new Thread(reader, "lockstep-log");
-        thread.setDaemon(true);
-        thread.start();
+        Thread.ofPlatform().name("lockstep-log").daemon().start(reader);
     }
 
     @Override

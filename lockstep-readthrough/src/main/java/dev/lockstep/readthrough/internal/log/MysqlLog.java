@@ -35,7 +35,7 @@ final class MysqlLog implements ChangeLog {
             show global variables where variable_name in ('version', 'log_bin', 'binlog_format', 'binlog_order_commits', 'binlog_row_image',
               'log_bin_compress', 'binlog_row_value_options', 'wsrep_on', 'log_slave_updates', 'basedir', 'aurora_version')""";
 
-    private final ChangeLogFactory factory;
+    private final LogContext context;
     /** The tables and key columns that each cache depends on. */
     private Map<String, List<Rule>> rulesByCache;
 
@@ -55,9 +55,9 @@ final class MysqlLog implements ChangeLog {
 
     private long lastBatchNanos;
 
-    MysqlLog(ChangeLogFactory factory, Map<String, List<Rule>> rulesByCache, @Nullable TableDiscovery discovery) {
+    MysqlLog(LogContext context, Map<String, List<Rule>> rulesByCache, @Nullable TableDiscovery discovery) {
         this.discovery = discovery;
-        this.factory = factory;
+        this.context = context;
         this.rulesByCache = rulesByCache;
     }
 
@@ -79,7 +79,7 @@ final class MysqlLog implements ChangeLog {
      */
     @Override
     public CheckResult check(Consumer<String> warnings) throws SQLException, InterruptedException {
-        Login login = factory.logins().get();
+        Login login = context.logins().get();
         SetUpProblems problems = new SetUpProblems();
         Access access = connectForCheck(login, problems);
         if (access != Access.OTHER_ACCOUNT) {
@@ -96,7 +96,7 @@ final class MysqlLog implements ChangeLog {
         if (!checkBinlog(access == Access.OWN_LOGIN ? login : null, problems) && access != Access.OTHER_ACCOUNT) {
             setUp(problems).checkReplicationGrant(connection());
         }
-        problems.reportIfFatal(factory.setUpContext());
+        problems.reportIfFatal(context.setUpContext());
         problems.warnings().forEach(warnings);
         Map.of(
                         "log_bin_compress", "ON",
@@ -112,7 +112,7 @@ final class MysqlLog implements ChangeLog {
                 });
         return new CheckResult(
                 resolved,
-                ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()))
+                LogContext.parseGateRow(Row.queryOne(connection(), context.gateQuery()))
                         .server());
     }
 
@@ -125,7 +125,7 @@ final class MysqlLog implements ChangeLog {
     }
 
     private MysqlSetUp setUp(SetUpProblems problems) {
-        return new MysqlSetUp(settings, account, factory, problems);
+        return new MysqlSetUp(settings, account, context, problems);
     }
 
     /** How a check reaches the server. If that refuses the follower's login, it goes on with a connection of the application. */
@@ -142,7 +142,7 @@ final class MysqlLog implements ChangeLog {
         } catch (SQLInvalidAuthorizationSpecException refusal) {
             problems.add(SetUpProblems.describe(refusal) + ". " + SettingNames.LOGIN_HINT);
         }
-        connection = resources.borrow(factory.setUpContext());
+        connection = resources.borrow(context.setUpContext());
         readServer(problems);
         String user = MysqlTables.Table.quote(login.userName());
         if (account.startsWith(user + "@")) {
@@ -156,16 +156,16 @@ final class MysqlLog implements ChangeLog {
 
     private void checkGate(SetUpProblems problems) throws SQLException {
         try {
-            Row.queryAll(connection(), factory.gateQuery());
+            Row.queryAll(connection(), context.gateQuery());
             // EXPLAIN tests the write privileges without writing.
             Row.executeUnprepared(connection(), "explain " + insertHeartbeatRowSql());
             Row.executeUnprepared(
-                    connection(), "explain update " + factory.gateSql().table() + " set version = 0 where id = 2");
+                    connection(), "explain update " + context.gateSql().table() + " set version = 0 where id = 2");
         } catch (SQLException e) {
-            if (ChangeLogFactory.isLockTimeout(e)) {
+            if (LogContext.isLockTimeout(e)) {
                 throw e;
             }
-            problems.add(factory.gateAccessMessage(e), setUp(problems).grantGateSql());
+            problems.add(context.gateAccessMessage(e), setUp(problems).grantGateSql());
         }
     }
 
@@ -177,7 +177,7 @@ final class MysqlLog implements ChangeLog {
     private boolean checkBinlog(@Nullable Login login, SetUpProblems problems) throws InterruptedException {
         boolean hasLog = hasSetting("log_bin", "ON");
         try {
-            ChangeLogFactory.requireBinlogLibrary();
+            LogContext.requireBinlogLibrary();
             if (login == null) {
                 return false;
             }
@@ -232,25 +232,25 @@ final class MysqlLog implements ChangeLog {
             }
             setUp(problems).addMissingReplicationPrivilege(SetUpProblems.describe(e));
         }
-        if (!isLogged.test(factory.gateSql().schema())) {
+        if (!isLogged.test(context.gateSql().schema())) {
             problems.add("binlog_do_db or binlog_ignore_db excludes the table "
-                    + factory.gateSql().table() + " from the binlog. Change that setting so that the table's"
+                    + context.gateSql().table() + " from the binlog. Change that setting so that the table's"
                     + " database is logged");
         }
     }
 
     private MysqlTables readTableMetadata(Map<String, List<Rule>> rules, SetUpProblems problems) throws SQLException {
-        return MysqlTables.read(connection(), factory.schemas().get(0), account, isLogged, rules, problems);
+        return MysqlTables.read(connection(), context.schemas().get(0), account, isLogged, rules, problems);
     }
 
     private void openBinlog(Login login) throws SQLException, InterruptedException {
-        MysqlTables.Table gateTable = new MysqlTables.Table(factory.gateSql().schema(), "lockstep_gate");
+        MysqlTables.Table gateTable = new MysqlTables.Table(context.gateSql().schema(), "lockstep_gate");
         // A random ID in the upper half of the 32-bit range. Each binlog reader needs its own.
-        long replicaServerId = (1L << 31) | (factory.newToken() & Integer.MAX_VALUE);
+        long replicaServerId = (1L << 31) | (context.newToken() & Integer.MAX_VALUE);
         Map<TablePattern, String> cacheByPattern = new HashMap<>();
         rulesByCache.forEach((cache, rules) -> rules.stream()
                 .filter(Rule::isPattern)
-                .forEach(rule -> cacheByPattern.put(new TablePattern(rule, factory.schemas()), cache)));
+                .forEach(rule -> cacheByPattern.put(new TablePattern(rule, context.schemas()), cache)));
         new BinlogConnection(login, connection())
                 .open(
                         replicaServerId,
@@ -261,7 +261,7 @@ final class MysqlLog implements ChangeLog {
 
     @Override
     public ResolvedRules resolve() throws SQLException {
-        connectAndDiscover(factory.logins().get());
+        connectAndDiscover(context.logins().get());
         return readTableMetadata(rulesByCache, new SetUpProblems()).rules();
     }
 
@@ -274,7 +274,7 @@ final class MysqlLog implements ChangeLog {
         connect(login, problems);
         problems.throwIfFatal();
         // Throws if the server is not the primary.
-        String server = ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()))
+        String server = LogContext.parseGateRow(Row.queryOne(connection(), context.gateQuery()))
                 .server();
         if (discovery != null) {
             rulesByCache = discovery.addRules(server, this::queryAll, rulesByCache);
@@ -283,10 +283,10 @@ final class MysqlLog implements ChangeLog {
 
     @Override
     public ResolvedRules open(Consumer<String> onWaiting) throws SQLException, InterruptedException {
-        Login login = factory.logins().get();
+        Login login = context.logins().get();
         connectAndDiscover(login);
         openBinlog(login);
-        if (Row.queryAll(connection(), "select id from " + factory.gateSql().table() + " where id = 2")
+        if (Row.queryAll(connection(), "select id from " + context.gateSql().table() + " where id = 2")
                 .isEmpty()) {
             Row.executeUnprepared(connection(), insertHeartbeatRowSql());
         }
@@ -302,7 +302,7 @@ final class MysqlLog implements ChangeLog {
     }
 
     private String readFingerprint(MysqlTables tables) throws SQLException {
-        return tables.readFingerprint(connection(), factory.schemas().get(0), rulesByCache);
+        return tables.readFingerprint(connection(), context.schemas().get(0), rulesByCache);
     }
 
     private static LogGapException tableAltered() {
@@ -311,9 +311,9 @@ final class MysqlLog implements ChangeLog {
 
     /** An administrator can write even to a replica, so each write checks the server's role itself. */
     private String insertHeartbeatRowSql() {
-        return "insert ignore into " + factory.gateSql().table()
+        return "insert ignore into " + context.gateSql().table()
                 + " (id, version, state, changed) select 2, 0, '', utc_timestamp(6) from dual where not "
-                + factory.gateSql().refusesWritesExpression();
+                + context.gateSql().refusesWritesExpression();
     }
 
     @Override
@@ -325,7 +325,7 @@ final class MysqlLog implements ChangeLog {
             throw tableAltered(); // clears the caches, and restarts the follower
         }
         writeToken(token);
-        return ChangeLogFactory.parseGateRow(Row.queryOne(connection(), factory.gateQuery()));
+        return LogContext.parseGateRow(Row.queryOne(connection(), context.gateQuery()));
     }
 
     /** Resolves the invalid caches again, since a grant or a new table may have made their rules valid. */
@@ -342,7 +342,7 @@ final class MysqlLog implements ChangeLog {
     @Override
     public ChangeBuffer.Batch take(long timeoutNanos) throws SQLException, InterruptedException {
         TimeUnit.NANOSECONDS.sleep(
-                lastBatchNanos + MIN_BATCH_INTERVAL_NANOS - factory.nanoClock().getAsLong());
+                lastBatchNanos + MIN_BATCH_INTERVAL_NANOS - context.nanoClock().getAsLong());
         ChangeBuffer.Batch batch = buffer.take(timeoutNanos);
         if (batch.hasChanges()) {
             awaitEarlierCommits();
@@ -355,14 +355,14 @@ final class MysqlLog implements ChangeLog {
      * one more commit.
      */
     private void awaitEarlierCommits() throws SQLException {
-        lastBatchNanos = factory.nanoClock().getAsLong();
-        writeToken(-factory.newToken());
+        lastBatchNanos = context.nanoClock().getAsLong();
+        writeToken(-context.newToken());
     }
 
     private void writeToken(long token) throws SQLException {
         try (Statement update = connection().createStatement()) {
-            if (update.executeUpdate("update " + factory.gateSql().table() + " set version = " + token
-                            + " where id = 2 and not " + factory.gateSql().refusesWritesExpression())
+            if (update.executeUpdate("update " + context.gateSql().table() + " set version = " + token
+                            + " where id = 2 and not " + context.gateSql().refusesWritesExpression())
                     == 0) {
                 throw new SQLException(
                         "The change log follower cannot update its heartbeat row in lockstep_gate: the server is"

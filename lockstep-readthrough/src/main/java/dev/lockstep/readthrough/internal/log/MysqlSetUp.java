@@ -13,7 +13,7 @@ import java.util.regex.Pattern;
  * @param variables the server's global variables
  * @param account the follower's, quoted for GRANT
  */
-record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactory factory, SetUpProblems problems) {
+record MysqlSetUp(Map<String, String> variables, String account, LogContext context, SetUpProblems problems) {
 
     private static final Pattern REPLICATION_GRANT =
             Pattern.compile("GRANT .*(ALL PRIVILEGES|REPLICATION (SLAVE|REPLICA)(,| ON)).*\\*\\.\\* TO ");
@@ -86,7 +86,7 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
     }
 
     String grantGateSql() {
-        return "grant select, insert, update on " + factory.gateSql().table() + " to " + account;
+        return "grant select, insert, update on " + context.gateSql().table() + " to " + account;
     }
 
     private String grantReplicationSql() {
@@ -103,7 +103,7 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
                     Row.queryAll(ofFollower, "select table_schema, table_name from information_schema.tables").stream()
                             .map(row -> new MysqlTables.Table(row.text(0), row.text(1)))
                             .toList();
-            grantTables(resources.borrow(factory.setUpContext()), rulesByCache, visible);
+            grantTables(resources.borrow(context.setUpContext()), rulesByCache, visible);
         } catch (SQLException e) {
             // The report has the tables that the rules name.
         }
@@ -118,7 +118,7 @@ record MysqlSetUp(Map<String, String> variables, String account, ChangeLogFactor
             throws SQLException {
         MysqlTables.read(
                         ofApplication,
-                        factory.schemas().get(0),
+                        context.schemas().get(0),
                         account,
                         schema -> true,
                         rulesByCache,

@@ -67,7 +67,7 @@ final class PostgresLog implements ChangeLog {
             union all select format('the prepared transaction %L in the database %s', gid, database), age(transaction)
             from pg_prepared_xacts order by 2 desc limit 1""";
 
-    private final ChangeLogFactory factory;
+    private final LogContext context;
     /** The tables and key columns that each cache depends on. */
     private Map<String, List<Rule>> rulesByCache;
 
@@ -85,11 +85,11 @@ final class PostgresLog implements ChangeLog {
     /** The server process of the replication connection; null until it is about to create the slot. */
     private volatile @Nullable String walSenderPid;
 
-    PostgresLog(ChangeLogFactory factory, Map<String, List<Rule>> rulesByCache, @Nullable TableDiscovery discovery) {
+    PostgresLog(LogContext context, Map<String, List<Rule>> rulesByCache, @Nullable TableDiscovery discovery) {
         this.discovery = discovery;
-        this.factory = factory;
+        this.context = context;
         this.rulesByCache = rulesByCache;
-        this.slotName = "lockstep_" + factory.newToken();
+        this.slotName = "lockstep_" + context.newToken();
     }
 
     private PostgresQueries queries() {
@@ -99,26 +99,25 @@ final class PostgresLog implements ChangeLog {
     /** Checks the server's settings, the privileges and the rules. Reports all problems at once, with the SQL that fixes them. */
     @Override
     public CheckResult check(Consumer<String> warnings) throws SQLException {
-        Login login = factory.logins().get();
+        Login login = context.logins().get();
         SetUpProblems problems = new SetUpProblems();
         checkLogin(login, problems);
         ResolvedRules resolved = PostgresTables.read(
                         queries(),
-                        factory.schemas(),
+                        context.schemas(),
                         rulesByCache,
-                        factory.setUpContext().refusedRules(),
+                        context.setUpContext().refusedRules(),
                         problems)
                 .rules();
         if (problems.preventsStart()) {
-            rulesByCache.values().forEach(factory.setUpContext().refusedRules()::addAll);
-            new PostgresSetUp(queries(), factory, problems).addOwnerNote();
+            rulesByCache.values().forEach(context.setUpContext().refusedRules()::addAll);
+            new PostgresSetUp(queries(), context, problems).addOwnerNote();
         }
-        problems.reportIfFatal(factory.setUpContext());
+        problems.reportIfFatal(context.setUpContext());
         problems.warnings().forEach(warnings);
         return new CheckResult(
                 resolved,
-                ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery()))
-                        .server());
+                LogContext.parseGateRow(queries().queryOne(context.gateQuery())).server());
     }
 
     /** If the server refuses the follower's login, the check goes on with a connection of the application. */
@@ -126,11 +125,11 @@ final class PostgresLog implements ChangeLog {
         try {
             connect(login, problems);
         } catch (SQLInvalidAuthorizationSpecException refusal) {
-            use(resources.borrow(factory.setUpContext()), problems);
-            new PostgresSetUp(queries(), factory, problems).addRefusedLogin(login, refusal);
+            use(resources.borrow(context.setUpContext()), problems);
+            new PostgresSetUp(queries(), context, problems).addRefusedLogin(login, refusal);
             return;
         }
-        PostgresSetUp setUp = new PostgresSetUp(queries(), factory, problems);
+        PostgresSetUp setUp = new PostgresSetUp(queries(), context, problems);
         setUp.checkGate();
         try {
             resources.open(login, REPLICATION_PROPERTIES);
@@ -150,7 +149,7 @@ final class PostgresLog implements ChangeLog {
                     + queries().connection().getMetaData().getDatabaseProductVersion()
                     + ": following the change log requires 14 or later, for logical decoding messages.");
         }
-        new PostgresSetUp(queries(), factory, problems).checkServer();
+        new PostgresSetUp(queries(), context, problems).checkServer();
         checkStandbys(problems);
     }
 
@@ -167,7 +166,7 @@ final class PostgresLog implements ChangeLog {
 
     @Override
     public ResolvedRules resolve() throws SQLException {
-        return connectAndResolve(factory.logins().get()).rules();
+        return connectAndResolve(context.logins().get()).rules();
     }
 
     private PostgresTables connectAndResolve(Login login) throws SQLException {
@@ -175,17 +174,17 @@ final class PostgresLog implements ChangeLog {
         connect(login, problems);
         problems.throwIfFatal();
         // Throws unless this is the primary.
-        String server = ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery()))
-                .server();
+        String server =
+                LogContext.parseGateRow(queries().queryOne(context.gateQuery())).server();
         if (discovery != null) {
             rulesByCache = discovery.addRules(server, queries()::queryAll, rulesByCache);
         }
-        return PostgresTables.read(queries(), factory.schemas(), rulesByCache, new SetUpProblems());
+        return PostgresTables.read(queries(), context.schemas(), rulesByCache, new SetUpProblems());
     }
 
     @Override
     public ResolvedRules open(Consumer<String> onWaiting) throws SQLException, InterruptedException {
-        Login login = factory.logins().get();
+        Login login = context.logins().get();
         PostgresTables tables = connectAndResolve(login);
         catalogFingerprint = tables.fingerprint();
         // If no cache has valid rules, there is nothing to stream.
@@ -196,8 +195,8 @@ final class PostgresLog implements ChangeLog {
         // Creating a slot blocks on open transactions, and retains WAL meanwhile. The reader thread creates it, so
         // that this thread can enforce the WAL limit.
         LogResources.startReader(() -> readLoop(replication, new PgOutputDecoder(tables.dependenciesByOid(), buffer)));
-        long startNanos = factory.nanoClock().getAsLong();
-        await(() -> streaming || factory.nanoClock().getAsLong() - startNanos > REPORT_WAIT_AFTER_NANOS);
+        long startNanos = context.nanoClock().getAsLong();
+        await(() -> streaming || context.nanoClock().getAsLong() - startNanos > REPORT_WAIT_AFTER_NANOS);
         if (!streaming) {
             onWaiting.accept("Cannot read the change log yet: to create the replication slot, PostgreSQL is waiting for"
                     + " open write transactions to end" + describeOldestWriter());
@@ -209,7 +208,7 @@ final class PostgresLog implements ChangeLog {
         await(() -> queries()
                 .queryOne("select pg_snapshot_xmin(pg_current_snapshot()) > ?::xid8", ownXid)
                 .isTrue(0));
-        lastBatchNanos = factory.nanoClock().getAsLong();
+        lastBatchNanos = context.nanoClock().getAsLong();
         return tables.rules();
     }
 
@@ -260,7 +259,7 @@ final class PostgresLog implements ChangeLog {
                     replication,
                     "CREATE_REPLICATION_SLOT " + slotName + " TEMPORARY LOGICAL pgoutput NOEXPORT_SNAPSHOT");
         } catch (SQLException e) {
-            throw ChangeLogFactory.isLockTimeout(e) ? transactionTimeoutError() : e;
+            throw LogContext.isLockTimeout(e) ? transactionTimeoutError() : e;
         } finally {
             isWaiting.set(false);
         }
@@ -310,7 +309,7 @@ final class PostgresLog implements ChangeLog {
         SetUpProblems problems = new SetUpProblems();
         checkStandbys(problems);
         problems.throwIfFatal();
-        long maxBytes = factory.maxSlotWalBytes().getAsLong();
+        long maxBytes = context.maxSlotWalBytes().getAsLong();
         boolean hadSlot = streaming;
         List<Row> slot = queries().queryAll(IS_SLOT_OVER_LIMIT, Long.toString(maxBytes), slotName);
         if (slot.isEmpty() && (hadSlot || hasWalSenderEnded())) {
@@ -347,7 +346,7 @@ final class PostgresLog implements ChangeLog {
     @Override
     public GateReply writeHeartbeat(long token) throws SQLException {
         checkServer();
-        if (!PostgresTables.read(queries(), factory.schemas(), rulesByCache, new SetUpProblems())
+        if (!PostgresTables.read(queries(), context.schemas(), rulesByCache, new SetUpProblems())
                         .fingerprint()
                         .equals(catalogFingerprint)
                 || (discovery != null && discovery.hasChanged(queries()::queryAll))) {
@@ -356,7 +355,7 @@ final class PostgresLog implements ChangeLog {
                     "the publication 'lockstep' or the definition of a followed table (or of a related view, policy"
                             + " or type) was altered");
         }
-        GateReply gate = ChangeLogFactory.parseGateRow(queries().queryOne(factory.gateQuery()));
+        GateReply gate = LogContext.parseGateRow(queries().queryOne(context.gateQuery()));
         queries()
                 .queryAll(
                         "select pg_logical_emit_message(true, ?::text, ?::text)",
@@ -372,10 +371,10 @@ final class PostgresLog implements ChangeLog {
     @Override
     public ChangeBuffer.Batch take(long timeoutNanos) throws SQLException, InterruptedException {
         LockSupport.parkNanos(
-                lastBatchNanos + MIN_BATCH_INTERVAL_NANOS - factory.nanoClock().getAsLong());
+                lastBatchNanos + MIN_BATCH_INTERVAL_NANOS - context.nanoClock().getAsLong());
         ChangeBuffer.Batch batch = buffer.take(timeoutNanos);
         if (batch.hasChanges()) {
-            lastBatchNanos = factory.nanoClock().getAsLong();
+            lastBatchNanos = context.nanoClock().getAsLong();
             await(() -> areVisible(batch.transactionIds()));
         }
         return batch;
@@ -401,13 +400,13 @@ final class PostgresLog implements ChangeLog {
     }
 
     private void await(Condition condition, long timeoutNanos) throws SQLException, InterruptedException {
-        long startNanos = factory.nanoClock().getAsLong();
+        long startNanos = context.nanoClock().getAsLong();
         long checkedAtNanos = startNanos;
         for (long backoffNanos = INITIAL_BACKOFF_NANOS;
                 !condition.isMet();
                 backoffNanos = Math.min(2 * backoffNanos, MAX_BACKOFF_NANOS)) {
             buffer.throwIfFailed();
-            long nowNanos = factory.nanoClock().getAsLong();
+            long nowNanos = context.nanoClock().getAsLong();
             if (nowNanos - startNanos > timeoutNanos) {
                 throw transactionTimeoutError();
             }

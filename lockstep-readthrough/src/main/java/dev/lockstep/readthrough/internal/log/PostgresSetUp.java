@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
  * Checks the settings of a PostgreSQL server and the follower's role, and tells the administrator what to change. The steps differ on
  * Amazon RDS.
  */
-record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpProblems problems) {
+record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems problems) {
 
     private static final String TOO_MANY_CONNECTIONS = "53300";
     private static final String INSUFFICIENT_PRIVILEGE = "42501";
@@ -50,7 +50,7 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
     }
 
     private void change(String setting, String onAmazon) throws SQLException {
-        Hosting hosting = Hosting.ofPostgres(queries);
+        Hosting hosting = hostingOf(queries);
         if (hosting.isAmazon()) {
             problems.addSettings(hosting.settingsHeading, onAmazon);
         } else {
@@ -61,12 +61,12 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
     /** Checks that the connection's role may read the gate. */
     void checkGate() throws SQLException {
         try {
-            queries.queryAll(factory.gateQuery());
+            queries.queryAll(context.gateQuery());
         } catch (SQLException e) {
-            if (ChangeLogFactory.isLockTimeout(e)) {
+            if (LogContext.isLockTimeout(e)) {
                 throw e;
             }
-            problems.add(factory.gateAccessMessage(e));
+            problems.add(context.gateAccessMessage(e));
             grantGate(role(""));
         }
     }
@@ -114,7 +114,7 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
 
     /** Logical replication is matched by the database's name in pg_hba.conf, so one line serves both of a follower's connections. */
     private void addHostRule(Row role, SQLException refusal) throws SQLException {
-        if (Hosting.ofPostgres(queries).isAmazon()) {
+        if (hostingOf(queries).isAmazon()) {
             problems.add(SetUpProblems.describe(refusal)
                     + ". Amazon RDS returns this error if rds.force_ssl is on and the connection has no TLS. To add"
                     + " sslmode=require, " + SettingNames.URL_HINT);
@@ -135,7 +135,7 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
 
     /** Amazon's master user is no superuser. */
     void addOwnerNote() throws SQLException {
-        if (problems.publishesTables() && Hosting.ofPostgres(queries).isAmazon()) {
+        if (problems.publishesTables() && hostingOf(queries).isAmazon()) {
             problems.add(
                     "On Amazon RDS, run the SQL as the master user. That user must own the tables, or be a member of"
                             + " the role that owns them");
@@ -144,19 +144,32 @@ record PostgresSetUp(PostgresQueries queries, ChangeLogFactory factory, SetUpPro
 
     /** @param name empty for that of the connection */
     private Row role(String name) throws SQLException {
-        return queries.queryOne(ROLE_QUERY, factory.gateSql().schema(), name);
+        return queries.queryOne(ROLE_QUERY, context.gateSql().schema(), name);
     }
 
     private String grantReplicationSql(Row role) throws SQLException {
-        return Hosting.ofPostgres(queries).isAmazon()
+        return hostingOf(queries).isAmazon()
                 ? "grant rds_replication to " + role.text(0)
                 : "alter role " + role.text(0) + " replication";
     }
 
     private void grantGate(Row role) {
-        String gate = factory.gateSql().table();
+        String gate = context.gateSql().table();
         problems.addSql(
                 "grant usage on schema " + gate.substring(0, gate.lastIndexOf('.')) + " to " + role.text(0),
                 "grant select on " + gate + " to " + role.text(0));
+    }
+
+    private static Hosting hostingOf(PostgresQueries queries) throws SQLException {
+        if (!queries.queryOne("select count(*) = 2 from pg_roles where rolname in ('rds_superuser', 'rds_replication')")
+                .isTrue(0)) {
+            return Hosting.SELF_MANAGED;
+        }
+        try {
+            queries.queryAll("select aurora_version()"); // not every release lists it in pg_proc
+            return Hosting.AURORA;
+        } catch (SQLException e) {
+            return Hosting.RDS;
+        }
     }
 }

@@ -15,14 +15,11 @@ public final class SetUpReport {
      * @param tablesSql creates Lockstep's tables and grants access to them. It is printed first, since the follower's grants need them
      */
     public static String of(
-            SQLException tablesError,
-            List<String> tablesSql,
-            ChangeLogFactory logs,
-            Map<String, List<Rule>> rulesByCache)
+            SQLException tablesError, List<String> tablesSql, LogContext logs, Map<String, List<Rule>> rulesByCache)
             throws InterruptedException {
         SetUpProblems problems = new SetUpProblems();
         problems.add(SetUpProblems.describe(tablesError), tablesSql.toArray(String[]::new));
-        try (ChangeLog log = logs.newLog(rulesByCache, null)) {
+        try (ChangeLog log = ChangeLogs.create(logs, rulesByCache, null)) {
             log.check(warning -> {}); // the start that succeeds logs them
         } catch (SQLException e) {
             if (e instanceof WrongSetUpException refusal && refusal.problems != null) {
@@ -31,7 +28,7 @@ public final class SetUpReport {
                 problems.add(SetUpProblems.describe(e));
             }
         }
-        problems.removeMessagesStartingWith(ChangeLogFactory.GATE_ACCESS_PREFIX); // the same cause
+        problems.removeMessagesStartingWith(LogContext.GATE_ACCESS_PREFIX); // the same cause
         return problems.toReport(logs.setUpContext());
     }
 }

@@ -54,9 +54,9 @@ public final class TableDiscovery {
     private String server = "";
 
     /** @param selection empty for the default: the publication on PostgreSQL, and the default schema on MySQL */
-    public TableDiscovery(ChangeLogFactory factory, List<Rule> selection) {
-        isMysql = factory.isMysql();
-        defaultSchemas = factory.schemas();
+    public TableDiscovery(LogContext context, List<Rule> selection) {
+        isMysql = context.isMysql();
+        defaultSchemas = context.schemas();
         this.selection = (isMysql && selection.isEmpty() ? Rule.parseTables("*") : selection)
                 .stream().map(rule -> new TablePattern(rule, defaultSchemas)).toList();
     }

@@ -75,9 +75,7 @@ public final class Refreshes<K, V> {
     public static ThreadPoolExecutor newExecutor() {
         ThreadPoolExecutor executor = new ThreadPoolExecutor(
                 THREADS, THREADS, 10, TimeUnit.SECONDS, new ArrayBlockingQueue<>(MAX_QUEUED), task -> {
-                    Thread thread = new Thread(task, "lockstep-refresh");
-                    thread.setDaemon(true);
-                    return thread;
+                    return Thread.ofPlatform().name("lockstep-refresh").daemon().unstarted(task);
                 });
         executor.allowCoreThreadTimeOut(true);
         return executor;

@@ -1,6 +1,5 @@
 package dev.lockstep.readthrough.internal.read;
 
-import dev.lockstep.readthrough.internal.follow.TokenKeeper;
 import dev.lockstep.readthrough.internal.format.KeyText;
 import dev.lockstep.readthrough.internal.format.Payload;
 import dev.lockstep.readthrough.internal.format.PayloadHeader;
@@ -28,12 +27,19 @@ public final class StaleValues<V> {
 
     private static final Logger log = LoggerFactory.getLogger(StaleValues.class);
 
+    /** Knows which retired tokens of a followed cache were still valid when the outage began. */
+    public interface LiveTokens {
+        LiveTokens NONE = (_, _) -> null;
+
+        /** The last unretired token at this key since the snapshot; null if there was none. */
+        @Nullable
+        String seenAlive(RedisKey key, GateSnapshot last);
+    }
+
     private final CacheConfig<V> spec;
     private final StaleIfError policy;
     private final OutageDetector outages;
-    /** Null unless the cache follows the log. */
-    private final @Nullable TokenKeeper keeper;
-
+    private final LiveTokens liveTokens;
     private final UnresponsiveShards shards;
     /** Identifies the last outage that was logged, by its snapshot. */
     private final AtomicLong loggedOutage = new AtomicLong();
@@ -42,12 +48,12 @@ public final class StaleValues<V> {
             CacheConfig<V> spec,
             StaleIfError policy,
             OutageDetector outages,
-            @Nullable TokenKeeper keeper,
+            LiveTokens liveTokens,
             UnresponsiveShards shards) {
         this.spec = spec;
         this.policy = policy;
         this.outages = outages;
-        this.keeper = keeper;
+        this.liveTokens = liveTokens;
         this.shards = shards;
     }
 
@@ -104,7 +110,7 @@ public final class StaleValues<V> {
             return CompletableFuture.completedFuture(EntryReply.UNAVAILABLE);
         }
         return shards.read(key)
-                .thenApply(reply -> StaleIfError.restore(reply, keeper == null ? null : keeper.seenAlive(key, last)))
+                .thenApply(reply -> StaleIfError.restore(reply, liveTokens.seenAlive(key, last)))
                 .toCompletableFuture();
     }
 

@@ -60,33 +60,19 @@ public final class FactoryDeployment {
 
     private Deployment deployment(LockstepProperties properties) {
         RedisConfiguration configuration = configuration();
-        Deployment.Builder builder;
-        if (configuration instanceof RedisSentinelConfiguration sentinel) {
-            builder = sentinelBuilder(sentinel);
-        } else if (configuration instanceof RedisClusterConfiguration cluster) {
-            builder = Deployment.builder(Mode.CLUSTER)
-                    .seeds(addresses(cluster.getClusterNodes(), RedisURI.DEFAULT_REDIS_PORT));
-            applyCredentials(builder, cluster.getUsername(), cluster.getPassword());
-        } else if (configuration instanceof RedisStaticMasterReplicaConfiguration nodes) {
-            builder = Deployment.builder(Mode.STANDALONE)
-                    .seeds(nodes.getNodes().stream()
-                            .map(node -> new NodeAddress(node.getHostName(), node.getPort()))
-                            .toList())
-                    .database(nodes.getDatabase());
-            applyCredentials(builder, nodes.getUsername(), nodes.getPassword());
-        } else if (factory.getSocketConfiguration() != null) {
-            throw new IllegalArgumentException(
-                    "Unix domain sockets are not supported: Lockstep connects over TCP only. Set"
-                            + " spring.data.redis.host, or set lockstep.enabled=false");
-        } else {
-            RedisStandaloneConfiguration server = configuration instanceof RedisStandaloneConfiguration standalone
-                    ? standalone
-                    : factory.getStandaloneConfiguration();
-            builder = Deployment.builder(Mode.STANDALONE)
-                    .seed(server.getHostName(), server.getPort())
-                    .database(server.getDatabase());
-            applyCredentials(builder, server.getUsername(), server.getPassword());
-        }
+        Deployment.Builder builder = switch (configuration) {
+            case RedisSentinelConfiguration sentinel -> sentinelBuilder(sentinel);
+            case RedisClusterConfiguration cluster ->
+                builder(Mode.CLUSTER, cluster).seeds(addresses(cluster.getClusterNodes(), RedisURI.DEFAULT_REDIS_PORT));
+            case RedisStaticMasterReplicaConfiguration nodes ->
+                builder(Mode.STANDALONE, nodes)
+                        .seeds(nodes.getNodes().stream()
+                                .map(node -> new NodeAddress(node.getHostName(), node.getPort()))
+                                .toList())
+                        .database(nodes.getDatabase());
+            case RedisStandaloneConfiguration server -> standaloneBuilder(server);
+            case null, default -> standaloneBuilder(factory.getStandaloneConfiguration());
+        };
         clientConfiguration
                 .getRedisCredentialsProviderFactory()
                 .ifPresent(provider -> builder.credentials(provider.createCredentialsProvider(configuration)));
@@ -106,15 +92,25 @@ public final class FactoryDeployment {
         return (RedisConfiguration) PrivateField.FACTORY_CONFIGURATION.get(factory);
     }
 
+    private Deployment.Builder standaloneBuilder(RedisStandaloneConfiguration server) {
+        if (factory.getSocketConfiguration() != null) {
+            throw new IllegalArgumentException(
+                    "Unix domain sockets are not supported: Lockstep connects over TCP only. Set"
+                            + " spring.data.redis.host, or set lockstep.enabled=false");
+        }
+        return builder(Mode.STANDALONE, server)
+                .seed(server.getHostName(), server.getPort())
+                .database(server.getDatabase());
+    }
+
     private Deployment.Builder sentinelBuilder(RedisSentinelConfiguration sentinel) {
-        Deployment.Builder builder = Deployment.builder(Mode.SENTINEL)
+        Deployment.Builder builder = builder(Mode.SENTINEL, sentinel)
                 .seeds(addresses(sentinel.getSentinels(), SENTINEL_PORT))
                 .primaryName(
                         sentinel.getMaster() == null
                                 ? null
                                 : sentinel.getMaster().getName())
                 .database(sentinel.getDatabase());
-        applyCredentials(builder, sentinel.getUsername(), sentinel.getPassword());
         String password = passwordText(sentinel.getSentinelPassword());
         if (password != null) {
             builder.sentinelCredentials(blankToNull(sentinel.getSentinelUsername()), password);
@@ -126,11 +122,10 @@ public final class FactoryDeployment {
         return builder;
     }
 
-    private static void applyCredentials(Deployment.Builder builder, @Nullable String user, RedisPassword password) {
-        String secret = passwordText(password);
-        if (secret != null) {
-            builder.credentials(blankToNull(user), secret);
-        }
+    private static Deployment.Builder builder(Mode mode, RedisConfiguration.WithAuthentication login) {
+        Deployment.Builder builder = Deployment.builder(mode);
+        String password = passwordText(login.getPassword());
+        return password == null ? builder : builder.credentials(blankToNull(login.getUsername()), password);
     }
 
     private static @Nullable String passwordText(RedisPassword password) {

@@ -33,7 +33,7 @@ public final class CacheWrite {
         <T> T delete(byte[][] keys, Function<byte[][], T> send);
     }
 
-    private static final ThreadLocal<@Nullable CacheWrite> CURRENT = new ThreadLocal<>();
+    private static final ScopedValue<CacheWrite> CURRENT = ScopedValue.newInstance();
 
     private final byte @Nullable [] entryKey;
     private final @Nullable DeletionFilter filter;
@@ -53,30 +53,21 @@ public final class CacheWrite {
     }
 
     public <T extends @Nullable Object> T call(Supplier<T> write) {
-        CacheWrite outer = CURRENT.get();
-        CURRENT.set(this);
-        try {
-            return write.get();
-        } finally {
-            CURRENT.set(outer);
-        }
+        return ScopedValue.where(CURRENT, this).call(write::get);
     }
 
     public void run(Runnable write) {
-        call(() -> {
-            write.run();
-            return true;
-        });
+        ScopedValue.where(CURRENT, this).run(write);
     }
 
     /** The shared commands for this thread's next blocking call. */
     @SuppressWarnings("unchecked")
     static RedisAsyncCommands<byte[], byte[]> route(
             RedisAsyncCommands<byte[], byte[]> ordinary, ViewConnections connections) {
-        CacheWrite write = CURRENT.get();
-        if (write == null) {
+        if (!CURRENT.isBound()) {
             return ordinary;
         }
+        CacheWrite write = CURRENT.get();
         return InterfaceProxy.of(RedisAsyncCommands.class, (method, arguments) -> {
             byte[] lock = WriterLocks.keyOf(method, arguments);
             if (lock != null) {
@@ -112,10 +103,10 @@ public final class CacheWrite {
             StatefulRedisConnection<ByteBuffer, ByteBuffer> ordinary,
             StatefulRedisConnection<ByteBuffer, ByteBuffer> invalidating,
             ViewConnections connections) {
-        CacheWrite write = CURRENT.get();
-        if (write == null) {
+        if (!CURRENT.isBound()) {
             return ordinary;
         }
+        CacheWrite write = CURRENT.get();
         Object commands = InterfaceProxy.of(RedisReactiveCommands.class, (method, arguments) -> {
             byte[] lock = WriterLocks.keyOf(method, arguments);
             boolean invalidates = lock == null && write.invalidates(method, arguments);

@@ -76,9 +76,7 @@ public final class PrimaryAwaiter implements AutoCloseable {
     public synchronized CompletableFuture<Void> whenAvailable() {
         if (available.isDone()) {
             CompletableFuture<Void> result = new CompletableFuture<>();
-            Thread poller = new Thread(() -> pollUntilAvailable(result), "lockstep-awaits-primary");
-            poller.setDaemon(true);
-            poller.start();
+            Thread.ofPlatform().name("lockstep-awaits-primary").daemon().start(() -> pollUntilAvailable(result));
             available = result;
         }
         return available;

@@ -34,8 +34,14 @@ public final class ViewConnections {
         return view.timeout();
     }
 
+    /** These connections, with any {@link TimeoutOverride} of this thread. */
+    public ViewConnections withTimeoutOverride() {
+        Duration timeout = TimeoutOverride.current();
+        return timeout == null ? this : withTimeout(timeout);
+    }
+
     /** The same connections, for calls that must end within this time. */
-    public ViewConnections withTimeout(Duration timeout) {
+    ViewConnections withTimeout(Duration timeout) {
         ViewConnections existing = byTimeout.get(timeout);
         return existing != null
                 ? existing

@@ -150,8 +150,6 @@ public final class CacheOpener {
     }
 
     public static void runInBackground(Runnable work) {
-        Thread thread = new Thread(work, "lockstep-cache-opening");
-        thread.setDaemon(true);
-        thread.start();
+        Thread.ofPlatform().name("lockstep-cache-opening").daemon().start(work);
     }
 }

@@ -46,7 +46,7 @@ public final class PendingLoad {
     private static final int MAX_NESTED_RESULTS = 10_000;
 
     /** The load whose value this thread is encoding. A serializer may run queries for lazy associations. */
-    private static final ThreadLocal<@Nullable PendingLoad> ENCODING = new ThreadLocal<>();
+    private static final ScopedValue<PendingLoad> ENCODING = ScopedValue.newInstance();
 
     final LoadTarget cache;
     final ResolvedKey key;
@@ -137,9 +137,8 @@ public final class PendingLoad {
     private static List<PendingLoad> loadsOfThread(Predicate<PendingLoad> filter) {
         List<PendingLoad> loads = new ArrayList<>(0);
         CachedCall.forEachLoad(loads::add);
-        PendingLoad encoding = ENCODING.get();
-        if (encoding != null) {
-            loads.add(encoding);
+        if (ENCODING.isBound()) {
+            loads.add(ENCODING.get());
         }
         loads.removeIf(filter.negate());
         return loads;
@@ -453,8 +452,10 @@ public final class PendingLoad {
     }
 
     private void finish(@Nullable Object value, boolean synchronizedLoad) {
-        PendingLoad outer = ENCODING.get();
-        ENCODING.set(this);
+        ScopedValue.where(ENCODING, this).run(() -> fillAndClose(value, synchronizedLoad));
+    }
+
+    private void fillAndClose(@Nullable Object value, boolean synchronizedLoad) {
         try (lookup) {
             if (!lookup.mayFill()) {
                 return;
@@ -467,8 +468,6 @@ public final class PendingLoad {
             if (rejection == null) {
                 lookup.fill(value, cache.expiryOf(key, value, synchronizedLoad));
             }
-        } finally {
-            ENCODING.set(outer);
         }
     }
 

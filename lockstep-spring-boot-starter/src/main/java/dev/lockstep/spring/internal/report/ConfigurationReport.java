@@ -93,8 +93,7 @@ public final class ConfigurationReport implements ApplicationListener<ContextRef
             if (created && beans.getBean(name) instanceof LockstepConnectionFactory factory) {
                 factories.add(factory);
                 entries.put(
-                        "factory " + name,
-                        "uses Lockstep, " + factory.internals().deployment());
+                        "factory " + name, "uses Lockstep, " + factory.client().deployment());
             } else if (!created || !name.equals(RedissonConfiguration.BEAN)) { // or else it is Redisson's own
                 FactoryStatus status = describeNonLockstepFactory(name, created);
                 entries.put("factory " + name, status.text());

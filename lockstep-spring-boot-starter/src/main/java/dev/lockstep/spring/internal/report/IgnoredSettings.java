@@ -85,7 +85,7 @@ public final class IgnoredSettings {
                         .bind("lockstep.hold-when-isolated", Boolean.class)
                         .orElse(false)
                 && factories.stream()
-                        .noneMatch(factory -> factory.internals().deployment().mode() == Deployment.Mode.SENTINEL)) {
+                        .noneMatch(factory -> factory.client().deployment().mode() == Deployment.Mode.SENTINEL)) {
             ignored.put("lockstep.hold-when-isolated", "It applies only to Sentinel");
         }
         return ignored;

@@ -42,7 +42,7 @@ public record LockstepHealth(boolean isUp, Map<String, String> details) {
         for (Map.Entry<String, RedisConnectionFactory> entry : factories.entrySet()) {
             if (entry.getValue() instanceof LockstepConnectionFactory factory) {
                 String prefix = factories.size() == 1 ? "" : entry.getKey() + " ";
-                factory.internals().initialConnection().await();
+                factory.client().initialConnection().await();
                 String unavailableReason = factory.lockstep().problem();
                 Topology topology = factory.lockstep().topology();
                 List<Shard> shards = topology.shards();

@@ -70,10 +70,10 @@ record UnboundVariables(List<Class<?>> types, Collection<String> settings, Unary
                 settings.stream().map(name -> name.replace("-", "")).toList();
         if (words.size() > 3
                 && words.get(0).equals("cache")
-                && List.of("follow", "database").contains(words.get(words.size() - 1))) {
+                && List.of("follow", "database").contains(words.getLast())) {
             return "An environment variable cannot refer to a cache whose name contains an underscore. Set"
                     + " lockstep.cache.[" + String.join("_", words.subList(1, words.size() - 1)) + "]."
-                    + words.get(words.size() - 1) + " in a file, or in SPRING_APPLICATION_JSON";
+                    + words.getLast() + " in a file, or in SPRING_APPLICATION_JSON";
         }
         Matcher dataSource = DATA_SOURCE_SETTING.matcher(String.join("_", words).toUpperCase(Locale.ROOT));
         if (dataSource.matches()) { // within a map's name and key, Spring Boot reads each underscore as a dot

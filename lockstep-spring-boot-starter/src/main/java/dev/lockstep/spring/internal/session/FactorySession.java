@@ -1,7 +1,6 @@
 package dev.lockstep.spring.internal.session;
 
 import dev.lockstep.client.Session;
-import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.internal.connection.ViewConnections;
 import io.lettuce.core.RedisException;
 import java.util.Collection;
@@ -22,7 +21,6 @@ final class FactorySession {
 
     private static final Logger log = LoggerFactory.getLogger(FactorySession.class);
 
-    private final LockstepConnectionFactory factory;
     /** Recognizes the token parts that belong to this factory's deployment. */
     private final TokenPartMatcher matcher;
 
@@ -33,11 +31,10 @@ final class FactorySession {
     private boolean replicasMayAnswer;
     private volatile boolean positionLookupFailed;
 
-    FactorySession(LockstepConnectionFactory factory) {
-        this.factory = factory;
-        this.matcher = factory.internals().tokenMatcher();
+    FactorySession(TokenPartMatcher matcher) {
+        this.matcher = matcher;
         // A joined session also sees what the client's shared session has written.
-        this.session = factory.lockstep().newJoinedSession();
+        this.session = matcher.client().lockstep().newJoinedSession();
     }
 
     Session session() {
@@ -46,7 +43,7 @@ final class FactorySession {
 
     ViewConnections connections() {
         if (connections == null) {
-            connections = factory.internals().connections(session, replicasMayAnswer);
+            connections = matcher.client().connectionsOf(session, replicasMayAnswer);
         }
         return connections;
     }

@@ -33,7 +33,7 @@ import reactor.util.context.ContextView;
  * @param connections returns the connection of a request, or the shared one for null
  * @param blocking whether the commands may block in the server, like BLPOP
  */
-public record ReactiveCalls(
+record ReactiveCalls(
         Function<@Nullable RequestSession, StatefulRedisConnection<ByteBuffer, ByteBuffer>> connections,
         ReactiveCrossSlotFallback crossSlotFallback,
         CallbackThreads callbackThreads,
@@ -44,7 +44,7 @@ public record ReactiveCalls(
 
     /** A connection without state, which all requests share. */
     @SuppressWarnings("unchecked")
-    public StatefulRedisConnection<ByteBuffer, ByteBuffer> connection() {
+    StatefulRedisConnection<ByteBuffer, ByteBuffer> connection() {
         Object commands = InterfaceProxy.of(RedisReactiveCommands.class, this::deferUntilSubscribed);
         return InterfaceProxy.of(
                 StatefulRedisConnection.class,

@@ -1,8 +1,6 @@
 package dev.lockstep.spring.internal.session;
 
-import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.Session;
-import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.spring.internal.connection.ViewConnections;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
@@ -46,10 +44,10 @@ public final class RequestSession {
 
     private final @Nullable String incomingToken;
     /**
-     * One local session for each Redis client that this request has used. It starts from its deployment's parts, and advances with each
+     * One local session for each factory that this request has used. It starts from its deployment's parts, and advances with each
      * call.
      */
-    private final Map<Lockstep, FactorySession> sessions = new LinkedHashMap<>();
+    private final Map<TokenPartMatcher, FactorySession> sessions = new LinkedHashMap<>();
 
     /** The parts received from other processes. Those that no local session continues are passed on unchanged. */
     private final Set<TokenPart> parts = new LinkedHashSet<>();
@@ -109,16 +107,16 @@ public final class RequestSession {
         CURRENT.remove();
     }
 
-    public synchronized Session session(LockstepConnectionFactory factory) {
+    public synchronized Session session(TokenPartMatcher factory) {
         return sessionFor(factory).session();
     }
 
-    public synchronized ViewConnections connections(LockstepConnectionFactory factory) {
+    public synchronized ViewConnections connections(TokenPartMatcher factory) {
         return sessionFor(factory).connections();
     }
 
-    private FactorySession sessionFor(LockstepConnectionFactory factory) {
-        FactorySession session = sessions.computeIfAbsent(factory.lockstep(), any -> new FactorySession(factory));
+    private FactorySession sessionFor(TokenPartMatcher factory) {
+        FactorySession session = sessions.computeIfAbsent(factory, FactorySession::new);
         if (!session.isTokenApplied()) {
             session.applyToken(parts, ensureInitialized());
         }

@@ -23,13 +23,11 @@ public record SessionFactories(@Nullable TokenPartMatcher main, List<TokenPartMa
         List<TokenPartMatcher> others = new ArrayList<>();
         for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class)) {
             if (beans.getSingleton(name) instanceof LockstepConnectionFactory other && other != main) {
-                others.add(other.internals().tokenMatcher());
+                others.add(other.tokenMatcher());
             }
         }
         return new SessionFactories(
-                main instanceof LockstepConnectionFactory lockstepFactory
-                        ? lockstepFactory.internals().tokenMatcher()
-                        : null,
+                main instanceof LockstepConnectionFactory lockstepFactory ? lockstepFactory.tokenMatcher() : null,
                 others);
     }
 

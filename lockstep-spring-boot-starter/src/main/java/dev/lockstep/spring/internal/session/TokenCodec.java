@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  * The text of the token in a cookie or a header: {@code ID:TOKEN|ID:TOKEN}, with the ID and the {@link SessionToken} of each
  * {@linkplain TokenPart part}. A program without Spring sends a session token without an ID.
  */
-final class TokenCodec {
+public final class TokenCodec {
 
     /** Browsers keep cookies of up to 4 KB, name and attributes included. */
     static final int MAX_LENGTH = 3800;
@@ -29,7 +29,7 @@ final class TokenCodec {
     private TokenCodec() {}
 
     /** @throws IllegalArgumentException if the text is not a token */
-    static List<TokenPart> decode(String text) {
+    public static List<TokenPart> decode(String text) {
         if (text.length() > MAX_LENGTH) {
             throw new IllegalArgumentException("The token has more than " + MAX_LENGTH + " characters");
         }

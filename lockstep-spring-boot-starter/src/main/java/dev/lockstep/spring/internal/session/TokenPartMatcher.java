@@ -1,6 +1,6 @@
 package dev.lockstep.spring.internal.session;
 
-import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.spring.internal.connection.FactoryClient;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Position;
@@ -25,19 +25,23 @@ public final class TokenPartMatcher {
     private static final int MODE_DIGITS = 4;
     private static final int ADDRESS_DIGITS = 12;
 
-    private final LockstepConnectionFactory factory;
+    private final FactoryClient client;
     private final Deployment deployment;
     private final String deploymentId;
 
-    public TokenPartMatcher(LockstepConnectionFactory factory) {
-        this.factory = factory;
-        this.deployment = factory.internals().deployment();
+    public TokenPartMatcher(FactoryClient client) {
+        this.client = client;
+        this.deployment = client.deployment();
         this.deploymentId = hashPrefix(deployment.mode().name() + deployment.primaryName(), MODE_DIGITS)
                 + hashPrefix(deployment.seeds().stream().sorted().toList().toString(), ADDRESS_DIGITS);
     }
 
     private static String hashPrefix(String text, int count) {
         return DigestUtils.md5DigestAsHex(text.getBytes(StandardCharsets.UTF_8)).substring(0, count);
+    }
+
+    FactoryClient client() {
+        return client;
     }
 
     /** 16 hexadecimal digits, the same in each process that is configured with the same addresses. */
@@ -87,7 +91,7 @@ public final class TokenPartMatcher {
 
     /** Whether enough is known to apply these parts. A standalone address may still turn out to be a cluster. */
     boolean isTopologyKnownFor(Collection<TokenPart> parts) {
-        boolean undecided = factory.internals().mayBeCluster() && !isCluster();
+        boolean undecided = client.mayBeCluster() && !isCluster();
         return !shards().isEmpty() && !(undecided && parts.stream().anyMatch(TokenPart::isFromCluster));
     }
 
@@ -96,7 +100,7 @@ public final class TokenPartMatcher {
     }
 
     private boolean isCluster() {
-        return factory.lockstep().isCluster();
+        return client.lockstep().isCluster();
     }
 
     private String shardName() {
@@ -108,6 +112,6 @@ public final class TokenPartMatcher {
     }
 
     private List<Shard> shards() {
-        return factory.lockstep().topology().shards();
+        return client.lockstep().topology().shards();
     }
 }

@@ -1,16 +1,16 @@
-package dev.lockstep.spring;
+package dev.lockstep.spring.internal.connection;
 
 import dev.lockstep.client.Consistency;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.Session;
 import dev.lockstep.client.View;
+import dev.lockstep.spring.LockstepProperties;
 import dev.lockstep.spring.LockstepProperties.Propagation;
 import dev.lockstep.spring.LockstepProperties.Reads;
 import io.lettuce.core.ReadFrom;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.Consumer;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
  * @param reads which servers answer reads
  * @param replicaPreference configures which replicas the client prefers
  */
-record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep.Builder> replicaPreference) {
+public record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep.Builder> replicaPreference) {
 
     private static final Logger log = LoggerFactory.getLogger(ViewFactory.class);
 
@@ -33,7 +33,8 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
      *
      * @param readFrom the application's Lettuce setting; reads stay at least as fresh as with Lettuce
      */
-    static ViewFactory of(LockstepProperties properties, Optional<ReadFrom> readFrom, @Nullable String preferReplicas) {
+    public static ViewFactory of(LockstepProperties properties, Optional<ReadFrom> readFrom) {
+        String preferReplicas = properties.preferReplicas();
         Reads reads = properties.view();
         boolean propagated = properties.session().propagation() != Propagation.NONE;
         if (properties.staleness() != null
@@ -80,7 +81,7 @@ record ViewFactory(LockstepProperties properties, Reads reads, Consumer<Lockstep
     /**
      * The view for calls outside an HTTP request. A session view reads from any server that has everything its session has written or read.
      */
-    View<String, String> shared(Lockstep lockstep) {
+    public View<String, String> shared(Lockstep lockstep) {
         return applyProperties(
                 switch (reads) {
                     case PRIMARY -> lockstep.primary();

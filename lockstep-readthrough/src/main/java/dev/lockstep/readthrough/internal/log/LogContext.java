@@ -3,23 +3,21 @@ package dev.lockstep.readthrough.internal.log;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
-import java.util.Map;
 import java.util.function.DoubleSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 
 /**
- * Creates readers of one database's change log (WAL or binlog), and holds what they share.
+ * What the readers of one database's change log share.
  *
  * @param schemas the application's search path for unqualified table names
  * @param setUpContext serves only the check of the set-up
- * @param gateSql how to query the gate, the cache's state row in {@code lockstep_gate}
+ * @param gateSql how to query the gate
  * @param maxSlotWalBytes how much WAL a PostgreSQL replication slot may retain
  * @param nanoClock monotonic nanoseconds
  * @param random from 0 to 1
  */
-public record ChangeLogFactory(
+public record LogContext(
         boolean isMysql,
         Supplier<Login> logins,
         List<String> schemas,
@@ -43,28 +41,14 @@ public record ChangeLogFactory(
                 .toList();
     }
 
-    /**
-     * Creates a log that is not yet open.
-     *
-     * @param discovery adds further rules when the log is opened; null for none
-     */
-    public ChangeLog newLog(Map<String, List<Rule>> rulesByCache, @Nullable TableDiscovery discovery)
-            throws WrongSetUpException {
-        if (isMysql) {
-            return new MysqlLog(this, rulesByCache, discovery);
-        }
-        requireClass("org.postgresql.PGConnection", "org.postgresql:postgresql");
-        return new PostgresLog(this, rulesByCache, discovery);
-    }
-
-    /** Not a condition of {@link #newLog}, since the rest of the set-up can be checked without the library. */
+    /** Not a condition for creating a reader, since the rest of the set-up can be checked without the library. */
     static void requireBinlogLibrary() throws WrongSetUpException {
         requireClass(BINLOG_CLIENT, "io.debezium:mysql-binlog-connector-java:0.42.1");
     }
 
-    private static void requireClass(String type, String dependency) throws WrongSetUpException {
+    static void requireClass(String type, String dependency) throws WrongSetUpException {
         try {
-            Class.forName(type, false, ChangeLogFactory.class.getClassLoader());
+            Class.forName(type, false, LogContext.class.getClassLoader());
         } catch (ClassNotFoundException e) {
             throw new WrongSetUpException(
                     "The library that reads this database's change log is missing. Add the dependency " + dependency);
