@@ -1,11 +1,11 @@
 package dev.lockstep.readthrough;
 
 import dev.lockstep.nearcache.NearCacheSpec;
-import dev.lockstep.readthrough.internal.log.Rule;
-import dev.lockstep.readthrough.internal.protocol.NearLease;
-import dev.lockstep.readthrough.internal.support.CacheConfig;
-import dev.lockstep.readthrough.internal.support.CacheConfig.FollowSpec;
-import dev.lockstep.readthrough.internal.support.CacheConfig.NearSpec;
+import dev.lockstep.readthrough.internal.cache.config.CacheConfig;
+import dev.lockstep.readthrough.internal.cache.config.CacheConfig.FollowSpec;
+import dev.lockstep.readthrough.internal.cache.config.CacheConfig.NearSpec;
+import dev.lockstep.readthrough.internal.cache.protocol.NearLease;
+import dev.lockstep.readthrough.internal.follow.rule.Rule;
 import dev.lockstep.topology.internal.Durations;
 import java.time.Duration;
 import java.util.List;

@@ -1,8 +1,8 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.internal.redis.Keyspace;
-import dev.lockstep.readthrough.internal.redis.RedisKey;
-import dev.lockstep.readthrough.internal.write.Invalidator;
+import dev.lockstep.readthrough.internal.cache.store.Keyspace;
+import dev.lockstep.readthrough.internal.cache.store.RedisKey;
+import dev.lockstep.readthrough.internal.cache.write.Invalidator;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLTransientException;

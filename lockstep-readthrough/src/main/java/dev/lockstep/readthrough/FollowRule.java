@@ -1,8 +1,8 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.internal.log.KeyFormat;
-import dev.lockstep.readthrough.internal.log.Rule;
-import dev.lockstep.readthrough.internal.log.SqlIdentifier;
+import dev.lockstep.readthrough.internal.follow.rule.KeyFormat;
+import dev.lockstep.readthrough.internal.follow.rule.Rule;
+import dev.lockstep.readthrough.internal.follow.rule.SqlIdentifier;
 import java.util.ArrayList;
 import java.util.List;
 

@@ -1,9 +1,9 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.internal.format.Payload;
-import dev.lockstep.readthrough.internal.read.LookupResult;
-import dev.lockstep.readthrough.internal.read.LookupResult.Claim;
-import dev.lockstep.readthrough.internal.sql.StatementLog;
+import dev.lockstep.readthrough.internal.cache.format.Payload;
+import dev.lockstep.readthrough.internal.cache.read.LookupResult;
+import dev.lockstep.readthrough.internal.cache.read.LookupResult.Claim;
+import dev.lockstep.readthrough.internal.follow.sql.StatementLog;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;

@@ -1,12 +1,12 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.internal.jdbc.MysqlSession;
-import dev.lockstep.readthrough.internal.jdbc.Sql;
-import dev.lockstep.readthrough.internal.primary.ConnectionChecks;
-import dev.lockstep.readthrough.internal.primary.ConnectionChecks.LastCheck;
-import dev.lockstep.readthrough.internal.primary.PrimarySearch;
-import dev.lockstep.readthrough.internal.primary.PrimaryVerifier;
-import dev.lockstep.readthrough.internal.primary.ReadOrigin;
+import dev.lockstep.readthrough.internal.cache.jdbc.MysqlSession;
+import dev.lockstep.readthrough.internal.cache.jdbc.Sql;
+import dev.lockstep.readthrough.internal.cache.primary.ConnectionChecks;
+import dev.lockstep.readthrough.internal.cache.primary.ConnectionChecks.LastCheck;
+import dev.lockstep.readthrough.internal.cache.primary.PrimarySearch;
+import dev.lockstep.readthrough.internal.cache.primary.PrimaryVerifier;
+import dev.lockstep.readthrough.internal.cache.primary.ReadOrigin;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.IdentityHashMap;

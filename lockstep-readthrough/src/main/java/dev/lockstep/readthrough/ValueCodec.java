@@ -1,6 +1,6 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.internal.format.JsonCodec;
+import dev.lockstep.readthrough.internal.cache.format.JsonCodec;
 import java.nio.charset.StandardCharsets;
 
 /**

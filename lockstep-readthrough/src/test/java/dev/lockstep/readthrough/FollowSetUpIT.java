@@ -15,7 +15,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.localdatabase.DatabasePair;
 import dev.lockstep.localdatabase.DatabaseRoute;
 import dev.lockstep.localdatabase.LocalDatabase;
-import dev.lockstep.readthrough.internal.jdbc.Sql;
+import dev.lockstep.readthrough.internal.cache.jdbc.Sql;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;

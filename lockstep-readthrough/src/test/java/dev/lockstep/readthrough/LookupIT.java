@@ -10,7 +10,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.readthrough.internal.jdbc.Dialect;
+import dev.lockstep.readthrough.internal.cache.jdbc.Dialect;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;

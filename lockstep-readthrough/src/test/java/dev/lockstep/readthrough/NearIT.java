@@ -7,7 +7,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.readthrough.internal.redis.RedisKey;
+import dev.lockstep.readthrough.internal.cache.store.RedisKey;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.List;

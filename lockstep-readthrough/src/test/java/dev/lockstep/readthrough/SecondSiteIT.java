@@ -10,7 +10,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.localdatabase.LocalDatabase;
-import dev.lockstep.readthrough.internal.gate.DatabaseGate;
+import dev.lockstep.readthrough.internal.cache.gate.DatabaseGate;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;

@@ -3,7 +3,7 @@ package dev.lockstep.readthrough;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.readthrough.internal.format.Digest;
+import dev.lockstep.readthrough.internal.cache.format.Digest;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

@@ -1,6 +1,6 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.internal.support.CacheConfig;
+import dev.lockstep.readthrough.internal.cache.config.CacheConfig;
 
 /** Gives the tests of internal packages the settings of a {@link CacheSpec}. */
 public final class TestConfigs {

@@ -14,7 +14,7 @@ import com.zaxxer.hikari.pool.HikariProxyConnection;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.localdatabase.LocalDatabase;
-import dev.lockstep.readthrough.internal.jdbc.Sql;
+import dev.lockstep.readthrough.internal.cache.jdbc.Sql;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;

@@ -33,7 +33,7 @@ final class OlderRelease extends URLClassLoader {
     /** Whether this release checks which server has answered a load. The first release does not, and caches a replica's answers. */
     boolean detectsReplicaLoads() {
         return findResource("dev/lockstep/readthrough/DatabasePrimary.class") != null
-                || findResource("dev/lockstep/readthrough/internal/primary/PrimaryVerifier.class") != null;
+                || findResource("dev/lockstep/readthrough/internal/cache/primary/PrimaryVerifier.class") != null;
     }
 
     /** The older release's class of the same name. */

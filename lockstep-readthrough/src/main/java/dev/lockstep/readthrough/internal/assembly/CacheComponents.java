@@ -1,16 +1,16 @@
 package dev.lockstep.readthrough.internal.assembly;
 
 import dev.lockstep.client.View;
-import dev.lockstep.readthrough.internal.follow.FollowedCache;
-import dev.lockstep.readthrough.internal.follow.Planner;
-import dev.lockstep.readthrough.internal.protocol.GenerationPolicy;
-import dev.lockstep.readthrough.internal.read.LoadExecutor;
-import dev.lockstep.readthrough.internal.read.NearValues;
-import dev.lockstep.readthrough.internal.read.ReadExecutor;
-import dev.lockstep.readthrough.internal.read.Refreshes;
-import dev.lockstep.readthrough.internal.redis.Keyspace;
-import dev.lockstep.readthrough.internal.support.Warnings;
-import dev.lockstep.readthrough.internal.write.Invalidator;
+import dev.lockstep.readthrough.internal.cache.config.Warnings;
+import dev.lockstep.readthrough.internal.cache.protocol.GenerationPolicy;
+import dev.lockstep.readthrough.internal.cache.read.LoadExecutor;
+import dev.lockstep.readthrough.internal.cache.read.NearValues;
+import dev.lockstep.readthrough.internal.cache.read.ReadExecutor;
+import dev.lockstep.readthrough.internal.cache.read.Refreshes;
+import dev.lockstep.readthrough.internal.cache.store.Keyspace;
+import dev.lockstep.readthrough.internal.cache.write.Invalidator;
+import dev.lockstep.readthrough.internal.follow.plan.Planner;
+import dev.lockstep.readthrough.internal.follow.tokens.FollowedCache;
 import java.util.function.IntPredicate;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;

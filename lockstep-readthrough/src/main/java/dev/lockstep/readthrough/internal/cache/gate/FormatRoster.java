@@ -1,0 +1,112 @@
+package dev.lockstep.readthrough.internal.cache.gate;
+
+import dev.lockstep.readthrough.internal.cache.jdbc.WriterLocks;
+import dev.lockstep.readthrough.internal.cache.protocol.GateSnapshot;
+import dev.lockstep.readthrough.internal.cache.protocol.GateState;
+import dev.lockstep.readthrough.internal.cache.protocol.RunningFormat;
+import java.util.BitSet;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Keeps the gate's list of {@linkplain RunningFormat running formats}. While it has several, all slots stay closed, so nobody caches.
+ *
+ * <ol>
+ *   <li>A process that does not find its format {@linkplain #join joins} the list before it reads or writes.
+ *   <li>While there are several formats, each process renews its own once a second.
+ *   <li>A format is removed when it has not been renewed for ten seconds, and each transaction that was open by then has ended.
+ * </ol>
+ */
+final class FormatRoster {
+
+    private static final Logger log = LoggerFactory.getLogger(DatabaseGate.class);
+
+    private static final long RENEWAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+    static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
+
+    /**
+     * Formats that are no longer renewed.
+     *
+     * @param heldLocks the writers' locks that have not been free since. A paused writer may still commit, and readers of another format
+     *     would not check its locks
+     */
+    private record Departure(List<RunningFormat> formats, BitSet heldLocks) {
+        static Departure of(List<RunningFormat> formats) {
+            BitSet all = new BitSet();
+            all.set(0, WriterLocks.COUNT);
+            return new Departure(formats, all);
+        }
+    }
+
+    private final int own;
+    private final Supplier<String> uniqueIds;
+
+    // Only the gate's poll thread changes these.
+    private volatile Departure departure = Departure.of(List.of());
+    private boolean loggedPause;
+
+    FormatRoster(int own, Supplier<String> uniqueIds) {
+        this.own = own;
+        this.uniqueIds = uniqueIds;
+    }
+
+    boolean isListedIn(GateState gate) {
+        return gate.formats().stream().anyMatch(format -> format.number() == own);
+    }
+
+    GateState join(GateState gate) {
+        GateState joined = gate.withFormat(new RunningFormat(own, uniqueIds.get()));
+        return joined.hasSeveralFormats() ? joined.withAllSlotsClosed(uniqueIds.get()) : joined;
+    }
+
+    /** The desired successor of a state that has several formats. */
+    GateState renew(GateSnapshot snapshot, long nowNanos) {
+        Departure departed = departure;
+        GateState gate = snapshot.state();
+        for (RunningFormat format : gate.formats()) {
+            if (format.number() == own && snapshot.ageNanos(format.revision(), nowNanos) >= RENEWAL_NANOS) {
+                gate = gate.withFormat(new RunningFormat(own, uniqueIds.get()));
+            } else if (departed.heldLocks.isEmpty() && departed.formats.contains(format)) {
+                gate = gate.withoutFormat(format);
+            }
+        }
+        return gate;
+    }
+
+    /**
+     * Notes which other formats have fallen silent, and logs when caching pauses or resumes.
+     *
+     * @param findFreeLocks returns those of the given locks that no writer holds
+     */
+    void afterPoll(GateSnapshot snapshot, UnaryOperator<BitSet> findFreeLocks, long nowNanos) {
+        List<RunningFormat> silent = snapshot.state().formats().stream()
+                .filter(format -> format.number() != own)
+                .filter(format -> snapshot.ageNanos(format.revision(), nowNanos) >= SILENCE_NANOS)
+                .toList();
+        BitSet held = (BitSet) (silent.equals(departure.formats) ? departure : Departure.of(silent)).heldLocks.clone();
+        if (!silent.isEmpty() && !held.isEmpty()) {
+            held.andNot(findFreeLocks.apply(held));
+        }
+        departure = new Departure(silent, held);
+        logChange(snapshot.state());
+    }
+
+    private void logChange(GateState gate) {
+        if (gate.hasSeveralFormats() && !loggedPause) {
+            log.warn(
+                    "Database caches are bypassed, because processes with the cache formats {} use this database and would"
+                            + " miss each other's evictions. This process has format {}. Caching resumes about {} s after"
+                            + " the last process of the other Lockstep version has ended",
+                    gate.formats().stream().map(RunningFormat::number).toList(),
+                    own,
+                    TimeUnit.NANOSECONDS.toSeconds(SILENCE_NANOS));
+        } else if (!gate.hasSeveralFormats() && loggedPause) {
+            log.info("Database caches resume, because all processes have the cache format {}", own);
+        }
+        loggedPause = gate.hasSeveralFormats();
+    }
+}

@@ -1,0 +1,7 @@
+/**
+ * JDBC access: SQL dialects, error codes, isolation levels, locks, and Lockstep's own tables and connection. Not API.
+ */
+@NullMarked
+package dev.lockstep.readthrough.internal.cache.jdbc;
+
+import org.jspecify.annotations.NullMarked;

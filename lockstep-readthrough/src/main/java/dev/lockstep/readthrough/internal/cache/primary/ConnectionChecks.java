@@ -1,0 +1,162 @@
+package dev.lockstep.readthrough.internal.cache.primary;
+
+import dev.lockstep.readthrough.Agreement;
+import dev.lockstep.readthrough.DatabaseException;
+import dev.lockstep.readthrough.internal.cache.jdbc.Dialect;
+import dev.lockstep.readthrough.internal.cache.jdbc.IsolationChecks;
+import dev.lockstep.readthrough.internal.cache.jdbc.Sql;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.Map;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Decides whether a value read on an application connection may be cached. The value must be committed, and must have been read after the
+ * cache lookup checked for concurrent writers. If that is uncertain, it is not cached.
+ *
+ * <p><em>Never-older</em> caches, which must not return a value older than the last commit, poll the <em>gate</em>, a row in
+ * {@code lockstep_gate}. The server that returns this row is taken as the primary. <em>Soon-equal</em> (eventually consistent) caches have
+ * no gate, so for them any writable server counts as a primary.
+ */
+public final class ConnectionChecks {
+
+    /**
+     * The result of the last check of which server a connection reads from.
+     *
+     * @param verifier ran the check. It queries a connection's server, and compares it with the primary known to its tracker
+     * @param primaryChangeCount how often the primary had changed by then; -1 forces a new check
+     * @param origin the server that answered, and its role
+     */
+    public record LastCheck(PrimaryVerifier verifier, long primaryChangeCount, ReadOrigin origin) {
+
+        public boolean wasPrimary() {
+            return origin.hasAllCommits();
+        }
+
+        /** Whether this result still applies: the tracker is up to date, and the primary has not changed since the check. */
+        public boolean isCurrent(PrimaryVerifier currentVerifier) {
+            return currentVerifier == verifier
+                    && currentVerifier.tracker.isCurrent()
+                    && currentVerifier.tracker.changeCount() == primaryChangeCount;
+        }
+
+        public LastCheck outdated() {
+            return new LastCheck(verifier, -1, origin);
+        }
+    }
+
+    private final Supplier<@Nullable PrimaryVerifier> gateVerifier;
+    private final LongSupplier nanoClock;
+    private volatile @Nullable PrimaryVerifier gatelessVerifier;
+    private volatile @Nullable Dialect dialect;
+    private volatile boolean unsupportedDatabase;
+
+    /** Physical connections whose isolation was checked. */
+    private final Map<Connection, Boolean> isolationChecked = Sql.newWeakConnectionMap();
+
+    /** Keyed by physical connection. */
+    public final Map<Connection, LastCheck> lastChecks = Sql.newWeakConnectionMap();
+
+    /** @param gateVerifier supplies null while this database has no never-older cache */
+    public ConnectionChecks(Supplier<@Nullable PrimaryVerifier> gateVerifier, LongSupplier nanoClock) {
+        this.gateVerifier = gateVerifier;
+        this.nanoClock = nanoClock;
+    }
+
+    public boolean hasGate() {
+        return gateVerifier.get() != null;
+    }
+
+    /** Waits a moment if this process has to find out again which server is the primary. Call it before taking a connection. */
+    public void awaitPrimary() {
+        PrimaryVerifier gated = gateVerifier.get();
+        if (gated != null) {
+            gated.tracker.awaitCurrent();
+        }
+    }
+
+    /** Returns the verifier for a loader's connection; null if the database is not supported. */
+    public @Nullable PrimaryVerifier verifierForLoad(Connection connection, Agreement agreement) throws SQLException {
+        if (agreement == Agreement.NEVER_OLDER) {
+            checkIsolationOnce(connection);
+            return verifierFor(connection);
+        }
+        try {
+            return unsupportedDatabase ? null : getOrCreateGatelessVerifier(connection);
+        } catch (DatabaseException e) {
+            unsupportedDatabase = true; // soon-equal caches work with any database
+            return null;
+        }
+    }
+
+    private void checkIsolationOnce(Connection connection) throws SQLException {
+        Connection physical = Sql.physicalConnection(connection);
+        if (!isolationChecked.containsKey(physical)) {
+            IsolationChecks.requireLatestCommitted(connection);
+            isolationChecked.put(physical, true);
+        }
+    }
+
+    /** Grows whenever this process learns of another primary. A load during which it grows may have been answered by a replica. */
+    public long primaryChangeCount() {
+        PrimaryVerifier verifier = currentVerifier();
+        return verifier == null ? 0 : verifier.tracker.changeCount();
+    }
+
+    /** Whether there is no sign that any connection reads from a replica. */
+    public boolean allReadsReachPrimary() {
+        PrimaryVerifier verifier = currentVerifier();
+        return verifier == null || verifier.allReadsReachPrimary();
+    }
+
+    /** Null if no connection has been checked yet. */
+    public @Nullable PrimaryVerifier currentVerifier() {
+        PrimaryVerifier gated = gateVerifier.get();
+        return gated == null ? gatelessVerifier : gated;
+    }
+
+    /**
+     * Whether this connection has read only the latest committed data. Call it after the load, since a transaction may write at any time.
+     *
+     * @param predatesLookup whether the connection was in use before the cache lookup
+     * @param forbidsDirtyReads true if the isolation level is already known to be above READ UNCOMMITTED, which saves a query
+     */
+    public boolean readsLatestCommitted(Connection connection, boolean predatesLookup, boolean forbidsDirtyReads)
+            throws SQLException {
+        if (!predatesLookup || connection.getAutoCommit()) {
+            return forbidsDirtyReads || connection.getTransactionIsolation() != Connection.TRANSACTION_READ_UNCOMMITTED;
+        }
+        // An older transaction may see an old snapshot, or its own writes. Accept it only if the database confirms
+        // that it runs at READ COMMITTED and has written nothing.
+        String condition = dialectOf(connection).readsLatestCommittedExpression(connection.getMetaData());
+        return condition != null && Sql.queryBoolean(connection, condition);
+    }
+
+    private Dialect dialectOf(Connection connection) throws SQLException {
+        Dialect detected = dialect;
+        if (detected == null) {
+            detected = Dialect.of(connection);
+            dialect = detected;
+        }
+        return detected;
+    }
+
+    public PrimaryVerifier verifierFor(Connection connection) throws SQLException {
+        PrimaryVerifier gated = gateVerifier.get();
+        return gated == null ? getOrCreateGatelessVerifier(connection) : gated;
+    }
+
+    private PrimaryVerifier getOrCreateGatelessVerifier(Connection connection) throws SQLException {
+        Dialect detectedDialect = dialectOf(connection);
+        synchronized (this) {
+            PrimaryVerifier verifier = gatelessVerifier;
+            if (verifier == null) {
+                verifier = new PrimaryVerifier(new WritablePrimaryTracker(detectedDialect, nanoClock));
+                gatelessVerifier = verifier;
+            }
+            return verifier;
+        }
+    }
+}

@@ -1,0 +1,13 @@
+package dev.lockstep.readthrough.internal.cache.protocol;
+
+/**
+ * The gate's record that processes of one <em>format</em> use it. A format is a way to name keys and locks, so processes of different
+ * formats miss each other's evictions.
+ *
+ * @param revision a random ID. While the gate lists several formats, processes keep changing their own to show that they still run
+ */
+public record RunningFormat(int number, String revision) {
+
+    /** Raise it with any change after which a writer of one build no longer invalidates what another build has cached. */
+    public static final int CURRENT = 1;
+}

@@ -1,0 +1,98 @@
+package dev.lockstep.readthrough.internal.cache.read;
+
+import dev.lockstep.readthrough.Namespace;
+import dev.lockstep.readthrough.internal.cache.config.TimeAndRandom;
+import dev.lockstep.readthrough.internal.cache.format.EntryFormat;
+import dev.lockstep.readthrough.internal.cache.protocol.EntryReply;
+import dev.lockstep.readthrough.internal.cache.protocol.Gate;
+import dev.lockstep.readthrough.internal.cache.protocol.GateState;
+import dev.lockstep.readthrough.internal.cache.protocol.GateState.SlotEpoch;
+import dev.lockstep.readthrough.internal.cache.protocol.GenerationPolicy;
+import dev.lockstep.readthrough.internal.cache.store.ParentToken;
+import dev.lockstep.readthrough.internal.cache.store.RecentGenerations;
+import dev.lockstep.readthrough.internal.cache.store.RedisEntries;
+import dev.lockstep.readthrough.internal.cache.store.RedisKey;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Fetches the generation tokens of a {@link Namespace}'s parents. A token is a random ID in Redis that is deleted to clear its namespace.
+ * Each value stores its parents' tokens in its fingerprint, so clearing a parent invalidates it.
+ *
+ * <p>A reader gets the tokens first, then checks that no writer holds the parents' database locks, and then loads. So a concurrent clear
+ * either is noticed by its lock, or deletes the token afterwards.
+ */
+final class ParentGenerations {
+
+    private final Gate gate;
+    private final RedisEntries entries;
+    private final RecentGenerations recentGenerations;
+    private final UnresponsiveShards unresponsiveShards;
+    private final TimeAndRandom timeAndRandom;
+
+    ParentGenerations(
+            Gate gate,
+            RedisEntries entries,
+            RecentGenerations recentGenerations,
+            UnresponsiveShards unresponsiveShards,
+            TimeAndRandom timeAndRandom) {
+        this.gate = gate;
+        this.entries = entries;
+        this.recentGenerations = recentGenerations;
+        this.unresponsiveShards = unresponsiveShards;
+        this.timeAndRandom = timeAndRandom;
+    }
+
+    /**
+     * Returns a parent's token from memory or from Redis, and creates it if there is no valid one. Completes with null if Redis cannot be
+     * used.
+     */
+    CompletableFuture<@Nullable String> currentGeneration(ParentToken parent) {
+        RedisKey generationKey = parent.key();
+        GateState state = gate.currentState();
+        SlotEpoch epoch = (state == null ? GateState.INITIAL : state).epochAt(generationKey.slot());
+        if (epoch.isClosed() || unresponsiveShards.shouldSkip(generationKey)) {
+            return CompletableFuture.completedFuture(null);
+        }
+        return (parent.isPerRow() ? fetchOrCreate(parent, epoch) : recentOrFetched(parent, epoch))
+                .thenApply(reply -> parent.policy().validToken(reply, epoch));
+    }
+
+    private CompletableFuture<EntryReply> recentOrFetched(ParentToken parent, SlotEpoch epoch) {
+        CompletableFuture<EntryReply> recent =
+                recentGenerations.get(parent.key().key());
+        Supplier<CompletableFuture<EntryReply>> fetch =
+                () -> recentGenerations.fetch(parent.key().key(), () -> fetchOrCreate(parent, epoch));
+        // Another reader's fetch may not create the token. If it has failed, though, a second one would double the
+        // wait.
+        return recent == null
+                ? fetch.get()
+                : recent.thenCompose(reply ->
+                        reply.replicationId().isEmpty() || parent.policy().validToken(reply, epoch) != null
+                                ? recent
+                                : fetch.get());
+    }
+
+    private CompletableFuture<EntryReply> fetchOrCreate(ParentToken parent, SlotEpoch epoch) {
+        RedisKey generationKey = parent.key();
+        GenerationPolicy policy = parent.policy();
+        long sentAtNanos = timeAndRandom.nanoClock().getAsLong();
+        String text = EntryFormat.encodeGeneration(
+                epoch.epochId(), policy.readerToken(timeAndRandom.uniqueIds().get()));
+        return (parent.kind() != ParentToken.Kind.CACHE
+                        ? entries.getOrCreate(generationKey.key(), text, policy.ttlMillis())
+                        : entries.get(generationKey.key()))
+                .thenCompose(reply -> {
+                    if (!epoch.hasReplicationId(reply.replicationId()) || policy.validToken(reply, epoch) != null) {
+                        return CompletableFuture.completedFuture(reply);
+                    }
+                    return entries.compareAndSet(generationKey.key(), reply.text(), text, policy.ttlMillis());
+                })
+                .thenApply(reply -> {
+                    unresponsiveShards.recordReply(generationKey, reply, sentAtNanos);
+                    return reply;
+                })
+                .toCompletableFuture();
+    }
+}

@@ -1,0 +1,8 @@
+/**
+ * The read path: looks a key up in the near cache and in Redis, loads a miss from the database, and refreshes values
+ * before they expire. Not API.
+ */
+@NullMarked
+package dev.lockstep.readthrough.internal.cache.read;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,7 @@
+/**
+ * The Redis keys of a cache, and the commands and scripts that read, replace and delete them. Not API.
+ */
+@NullMarked
+package dev.lockstep.readthrough.internal.cache.store;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,255 @@
+package dev.lockstep.readthrough.internal.follow.catalog;
+
+import dev.lockstep.readthrough.internal.follow.catalog.CatalogListing.Entry;
+import dev.lockstep.readthrough.internal.follow.catalog.FollowedSchema.KeyColumn;
+import dev.lockstep.readthrough.internal.follow.catalog.FollowedSchema.Relation;
+import dev.lockstep.readthrough.internal.follow.log.ChangeLog;
+import dev.lockstep.readthrough.internal.follow.log.LogContext;
+import dev.lockstep.readthrough.internal.follow.log.Row;
+import dev.lockstep.readthrough.internal.follow.log.SettingNames;
+import dev.lockstep.readthrough.internal.follow.rule.KeyCatalog;
+import dev.lockstep.readthrough.internal.follow.rule.KeyFormat;
+import dev.lockstep.readthrough.internal.follow.rule.KeyKind;
+import dev.lockstep.readthrough.internal.follow.rule.Rule;
+import dev.lockstep.readthrough.internal.follow.rule.SqlIdentifier;
+import dev.lockstep.readthrough.internal.follow.rule.TablePattern;
+import dev.lockstep.readthrough.internal.follow.sql.SqlScanner;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the tables that caches with {@code follow=auto} may depend on, for one {@link ChangeLog}. It gives the log one rule for each table
+ * and one for each key column. Each rule has its own name in place of a cache's, so that a truncation, a cascade or a
+ * wrong set-up affects only the values that depend on it. Confined to one thread.
+ */
+public final class TableDiscovery {
+
+    /** Keeps the names of these rules apart from those of caches. */
+    private static final String RULE_PREFIX = "\0";
+
+    /**
+     * All that a {@link FollowedSchema} depends on, besides the resolution of the rules.
+     *
+     * @param others unfollowed relations with the name of a table or view, which they may hide on a search path
+     */
+    private record Listing(
+            List<Entry> tables,
+            List<Entry> views,
+            List<Entry> others,
+            List<Row> keys,
+            List<Row> viewVersions,
+            Set<String> functions) {}
+
+    private final boolean isMysql;
+    private final List<String> defaultSchemas;
+
+    /** Empty for the tables of PostgreSQL's publication. */
+    private final List<TablePattern> selection;
+
+    private final Map<Entry, Set<SqlIdentifier>> keyColumnsByTable = new LinkedHashMap<>();
+    private final Map<String, String> remediesByName = new HashMap<>();
+    private List<Row> viewDefinitions = List.of();
+    private @Nullable Listing listing;
+    private String server = "";
+
+    /** @param selection empty for the default: the publication on PostgreSQL, and the default schema on MySQL */
+    public TableDiscovery(LogContext context, List<Rule> selection) {
+        isMysql = context.isMysql();
+        defaultSchemas = context.schemas();
+        this.selection = (isMysql && selection.isEmpty() ? Rule.parseTables("*") : selection)
+                .stream().map(rule -> new TablePattern(rule, defaultSchemas)).toList();
+    }
+
+    /** Reads the catalog, and returns these rules together with those of the discovered tables. */
+    public Map<String, List<Rule>> addRules(
+            String serverId, CatalogListing.Queries queries, Map<String, List<Rule>> rulesByCache) throws SQLException {
+        server = serverId;
+        CatalogListing catalog = new CatalogListing(isMysql, queries);
+        List<Entry> all = catalog.relations(schemaPatterns());
+        Listing current = list(catalog, all);
+        listing = current;
+        viewDefinitions = isMysql ? current.viewVersions : catalog.viewDefinitions(current.views);
+        if (!isMysql) {
+            all.forEach(entry -> remediesByName.merge(
+                    entry.name(),
+                    remedyFor(entry),
+                    (first, second) -> defaultSchemas.contains(entry.schema()) ? second : first));
+        }
+        Map<List<String>, List<Row>> keysByTable =
+                current.keys.stream().collect(Collectors.groupingBy(row -> List.of(row.text(0), row.text(1))));
+        Map<String, List<Rule>> rules = new HashMap<>(rulesByCache);
+        for (Entry table : current.tables) {
+            Set<SqlIdentifier> columns = new LinkedHashSet<>();
+            keysByTable
+                    .getOrDefault(List.of(table.schema(), table.name()), List.of())
+                    .forEach(row -> columns.add(new SqlIdentifier(row.text(2), true)));
+            patternsOf(table)
+                    .flatMap(pattern -> pattern.rule.columns().stream())
+                    .forEach(column -> columns.add(isMysql ? column : column.foldedForPostgresql()));
+            keyColumnsByTable.put(table, columns);
+            rules.put(ruleNameOf(table, null), List.of(ruleFor(table, null)));
+            columns.forEach(column -> rules.put(ruleNameOf(table, column), List.of(ruleFor(table, column))));
+        }
+        return rules;
+    }
+
+    /** Whether {@link #addRules} would now give another result. */
+    public boolean hasChanged(CatalogListing.Queries queries) throws SQLException {
+        CatalogListing catalog = new CatalogListing(isMysql, queries);
+        return !list(catalog, catalog.relations(schemaPatterns())).equals(listing);
+    }
+
+    private List<String> schemaPatterns() {
+        return Stream.concat(
+                        defaultSchemas.stream().map(schema -> new SqlIdentifier(schema, true)),
+                        selection.stream().map(pattern -> pattern.rule.schema()).filter(Objects::nonNull))
+                .map(SqlIdentifier::toLike)
+                .distinct()
+                .toList();
+    }
+
+    private Listing list(CatalogListing catalog, List<Entry> all) throws SQLException {
+        List<Entry> tables = all.stream().filter(this::isSelected).toList();
+        Set<String> schemas = new LinkedHashSet<>(defaultSchemas);
+        tables.forEach(table -> schemas.add(table.schema()));
+        List<Entry> views = all.stream()
+                .filter(entry -> entry.isView() && schemas.contains(entry.schema()))
+                .toList();
+        Set<Entry> known = Stream.concat(tables.stream(), views.stream()).collect(Collectors.toSet());
+        Set<String> names = known.stream().map(entry -> fold(entry.name())).collect(Collectors.toSet());
+        return new Listing(
+                tables,
+                views,
+                all.stream()
+                        .filter(entry -> names.contains(fold(entry.name())) && !known.contains(entry))
+                        .toList(),
+                catalog.keyColumns(tables),
+                isMysql ? catalog.viewDefinitions(views) : List.of(), // PostgreSQL's entries have a version
+                catalog.storedFunctions());
+    }
+
+    private boolean isSelected(Entry entry) {
+        return !entry.isView()
+                && !TablePattern.isInternal(entry.schema(), entry.name())
+                && (selection.isEmpty()
+                        ? entry.isPublished()
+                        : patternsOf(entry).findAny().isPresent());
+    }
+
+    private Stream<TablePattern> patternsOf(Entry table) {
+        return selection.stream().filter(pattern -> pattern.matches(table.schema(), table.name()));
+    }
+
+    private static Rule ruleFor(Entry table, @Nullable SqlIdentifier column) {
+        return new Rule(
+                new SqlIdentifier(table.schema(), true),
+                new SqlIdentifier(table.name(), true),
+                null,
+                column == null ? null : new KeyFormat(List.of(column), List.of("", ""), false),
+                /* isTableEntry= */ true);
+    }
+
+    private static String ruleNameOf(Entry table, @Nullable SqlIdentifier column) {
+        return RULE_PREFIX + ruleFor(table, column);
+    }
+
+    private String remedyFor(Entry table) {
+        String listIt = "Add " + table.schema() + "." + table.name() + " to " + SettingNames.TABLES;
+        if (table.isView()) {
+            return "To track this view, list at least one table of the schema " + table.schema() + " in "
+                    + SettingNames.TABLES;
+        }
+        if (!table.isLogged()) {
+            return "PostgreSQL does not log the changes of a materialized view, or of an unlogged or foreign table. To"
+                    + " cache for longer, read ordinary tables instead";
+        }
+        if (table.isPublished()) {
+            return listIt;
+        }
+        if (!table.isSafeToPublish() && !table.takesFullIdentity()) {
+            return selection.isEmpty()
+                    ? SettingNames.TABLES_ADVICE
+                    : listIt + "; the SQL to publish it safely is then printed at the next startup";
+        }
+        return (selection.isEmpty() ? "To follow it, run: " : listIt + ", and run: ")
+                + (table.isSafeToPublish() ? "" : "alter table " + table.quotedName() + " replica identity full; ")
+                + "alter publication lockstep add table " + table.quotedName() + ";";
+    }
+
+    /** Describes what the log follows, given how it has resolved the result of {@link #addRules}. */
+    public FollowedSchema schemaOf(ChangeLog.ResolvedRules resolved) {
+        Listing current = Objects.requireNonNull(listing);
+        List<Relation> relations = new ArrayList<>();
+        keyColumnsByTable.forEach((table, columns) -> relations.add(toRelation(table, columns, resolved)));
+        Map<List<String>, String> definitions = new HashMap<>();
+        viewDefinitions.forEach(row -> definitions.put(List.of(row.text(0), row.text(1)), row.text(2)));
+        for (Entry view : current.views) {
+            String sql = definitions.getOrDefault(List.of(view.schema(), view.name()), "");
+            relations.add(
+                    sql.isEmpty()
+                            ? unfollowed(
+                                    view,
+                                    "is a view whose definition Lockstep cannot read. Grant SHOW VIEW to the"
+                                            + " database user that reads the change log")
+                            : new Relation(
+                                    fold(view.schema()), fold(view.name()), null, SqlScanner.scan(sql, isMysql), null));
+        }
+        for (Entry other : current.others) {
+            relations.add(unfollowed(
+                    other,
+                    "is not followed. "
+                            + (isMysql
+                                    ? "Add " + other.schema() + "." + other.name() + " to " + SettingNames.TABLES
+                                    : remedyFor(other))));
+        }
+        return new FollowedSchema(server, isMysql, relations, current.functions, remediesByName);
+    }
+
+    private Relation toRelation(Entry table, Set<SqlIdentifier> columns, ChangeLog.ResolvedRules resolved) {
+        String error = resolved.errorsByCache().get(ruleNameOf(table, null));
+        if (error != null) {
+            return unfollowed(table, "cannot be followed. " + error);
+        }
+        if (table.hasRowPolicy()) {
+            return unfollowed(
+                    table,
+                    "has row-level security policies that follow=auto cannot analyze. Use an explicit follow rule for"
+                            + " that table");
+        }
+        List<KeyColumn> keys = new ArrayList<>();
+        for (SqlIdentifier column : columns) {
+            KeyCatalog catalog = resolved.keysByCache().get(ruleNameOf(table, column));
+            KeyKind kind = catalog == null
+                    ? KeyKind.OPAQUE
+                    : catalog.kindsByRule().get(0).get(0);
+            if (kind != KeyKind.OPAQUE) {
+                keys.add(new KeyColumn(fold(column.text()), ruleNameOf(table, column), kind));
+            }
+        }
+        return new Relation(
+                fold(table.schema()),
+                fold(table.name()),
+                new FollowedSchema.Table(ruleNameOf(table, null), keys),
+                null,
+                null);
+    }
+
+    private Relation unfollowed(Entry entry, String problem) {
+        return new Relation(fold(entry.schema()), fold(entry.name()), null, null, problem);
+    }
+
+    private String fold(String name) {
+        return isMysql ? name.toLowerCase(Locale.ROOT) : name;
+    }
+}

@@ -1,0 +1,59 @@
+package dev.lockstep.readthrough.internal.follow.follower;
+
+import dev.lockstep.readthrough.DatabaseException;
+import dev.lockstep.readthrough.DatabaseException.Reason;
+import dev.lockstep.readthrough.internal.cache.config.TimeAndRandom;
+import dev.lockstep.readthrough.internal.cache.jdbc.Dialect;
+import dev.lockstep.readthrough.internal.cache.jdbc.OwnTables;
+import dev.lockstep.readthrough.internal.follow.rule.Rule;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import javax.sql.DataSource;
+
+/**
+ * Completes the failure of a followed cache whose gate, its state row in {@code lockstep_gate}, cannot be opened. The log is otherwise
+ * checked only with an open gate, which would cost the user a second failed start.
+ *
+ * @param gateSource the DataSource on which the gate has failed
+ */
+public record GateFailures(DataSource gateSource, ChangeLogSettings settings, TimeAndRandom timeAndRandom) {
+
+    /** Returns an exception with the same reason, whose message has all that the database lacks for this cache. */
+    public DatabaseException complete(DatabaseException failure, String cache, List<Rule> rules) {
+        if (failure.reason() != Reason.TABLE_MISSING && failure.reason() != Reason.RIGHT_MISSING) {
+            return failure;
+        }
+        try {
+            OwnTables tables;
+            List<String> sql = new ArrayList<>();
+            try (Connection connection = gateSource.getConnection()) {
+                tables = OwnTables.of(connection);
+                if (tables.dialect() == Dialect.H2 || tables.schema().isEmpty()) {
+                    return failure;
+                }
+                sql.addAll(tables.createSql()); // a user without privileges cannot tell whether they exist
+                sql.addAll(tables.grantSql(connection));
+            }
+            try (Connection ofWriters = settings.dataSource().getConnection()) {
+                sql.addAll(tables.grantSql(ofWriters));
+            }
+            String report = SetUpReport.of(
+                    failure,
+                    sql,
+                    settings.createLogContext(tables.dialect(), tables.schema(), timeAndRandom),
+                    Map.of(cache, rules));
+            return new DatabaseException(
+                    failure.reason(),
+                    "The cache '" + cache + "' cannot follow the database change log. " + report,
+                    failure);
+        } catch (SQLException e) {
+            failure.addSuppressed(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+        return failure;
+    }
+}

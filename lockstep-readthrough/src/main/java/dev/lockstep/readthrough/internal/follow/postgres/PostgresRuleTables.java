@@ -1,0 +1,117 @@
+package dev.lockstep.readthrough.internal.follow.postgres;
+
+import dev.lockstep.readthrough.internal.follow.log.Row;
+import dev.lockstep.readthrough.internal.follow.log.RuleResolution;
+import dev.lockstep.readthrough.internal.follow.log.RuleResolution.Column;
+import dev.lockstep.readthrough.internal.follow.postgres.PostgresCatalog.Table;
+import dev.lockstep.readthrough.internal.follow.rule.Rule;
+import dev.lockstep.readthrough.internal.follow.rule.SqlIdentifier;
+import dev.lockstep.readthrough.internal.follow.rule.TablePattern;
+import java.sql.SQLException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Looks up the tables and columns that rules name. It takes three queries for any number of rules, because each heartbeat repeats the
+ * lookup while invalidations wait.
+ */
+final class PostgresRuleTables {
+
+    private final List<String> schemas;
+    private final Map<Rule, Map<String, String>> rootsByRule = new HashMap<>();
+    private final List<Table> allTables;
+    private final Map<String, List<Column>> columnsByOid;
+
+    PostgresRuleTables(PostgresCatalog catalog, List<String> schemas, List<Rule> rules) throws SQLException {
+        this.schemas = schemas;
+        Map<String, List<Row>> relations =
+                catalog.findRelations(rules.stream().map(Rule::table).toList());
+        Set<String> rootOids = new HashSet<>();
+        for (Rule rule : rules) {
+            Map<String, String> roots =
+                    findRoots(rule, relations.getOrDefault(rule.table().toLike(), List.of()));
+            rootsByRule.put(rule, roots);
+            rootOids.addAll(roots.keySet());
+        }
+        allTables = catalog.tree(rootOids);
+        columnsByOid = catalog.findColumns(
+                allTables,
+                rules.stream().flatMap(rule -> rule.columns().stream()).toList());
+    }
+
+    /** The OIDs of the rule's tables, each with the text at the pattern's asterisk. */
+    Map<String, String> roots(Rule rule) {
+        return rootsByRule.getOrDefault(rule, Map.of());
+    }
+
+    /** The rule's tables, and then their partitions and children. */
+    List<Table> tree(Rule rule) {
+        Set<String> rootOids = roots(rule).keySet();
+        return allTables.stream()
+                .filter(table -> rootOids.contains(table.rootOid()))
+                .toList();
+    }
+
+    /** The columns of this table that any of the rules may name. */
+    List<Column> candidateColumns(Table table) {
+        return columnsByOid.getOrDefault(table.oid(), List.of());
+    }
+
+    /** The columns of this table that are part of a key in any of the rules. */
+    List<Column> keyColumnsOfAllRules(Table table) {
+        List<String> rootOids = allTables.stream()
+                .filter(other -> other.oid().equals(table.oid()))
+                .map(Table::rootOid)
+                .toList();
+        return rootsByRule.keySet().stream()
+                .filter(rule -> rootOids.stream().anyMatch(roots(rule)::containsKey))
+                .map(rule -> RuleResolution.findColumns(rule, candidateColumns(table), true))
+                .filter(Objects::nonNull)
+                .flatMap(List::stream)
+                .toList();
+    }
+
+    private Map<String, String> findRoots(Rule rule, List<Row> relations) {
+        if (!rule.isPattern()) {
+            String oid = findTableOid(rule, relations);
+            return oid == null ? Map.of() : Map.of(oid, "");
+        }
+        TablePattern pattern = new TablePattern(rule, schemas);
+        Map<String, String> wildcardByOid = new HashMap<>();
+        for (Row relation : relations) {
+            String wildcard = pattern.match(relation.text(0), relation.text(1));
+            if (wildcard != null && (relation.isTrue(3) || pattern.includesViews())) {
+                wildcardByOid.put(relation.text(2), wildcard);
+            }
+        }
+        return wildcardByOid;
+    }
+
+    private @Nullable String findTableOid(Rule rule, List<Row> tables) {
+        SqlIdentifier schema = rule.schema();
+        Row schemaRow = schema == null ? null : Row.findByName(tables, 0, schema, true);
+        List<String> searchPath = schema == null ? schemas : schemaRow == null ? List.of() : List.of(schemaRow.text(0));
+        // First try the name as PostgreSQL would resolve it in the application's SQL. Only then accept a name in
+        // another case.
+        for (SqlIdentifier name : List.of(rule.table().foldedForPostgresql(), rule.table())) {
+            for (String schemaName : searchPath) {
+                Row table = Row.findByName(
+                        tables.stream()
+                                .filter(row -> row.text(0).equals(schemaName))
+                                .toList(),
+                        1,
+                        name,
+                        true);
+                if (table != null) {
+                    return table.text(2);
+                }
+            }
+        }
+        return null;
+    }
+}

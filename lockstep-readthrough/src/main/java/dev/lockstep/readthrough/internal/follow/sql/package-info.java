@@ -1,0 +1,5 @@
+/** Observes the statements of a load, and finds the tables and rows that they read. Not API. */
+@NullMarked
+package dev.lockstep.readthrough.internal.follow.sql;
+
+import org.jspecify.annotations.NullMarked;

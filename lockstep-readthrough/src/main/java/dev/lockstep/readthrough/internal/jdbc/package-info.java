@@ -1,7 +1,0 @@
-/**
- * JDBC access: SQL dialects, error codes, isolation levels, locks, and Lockstep's own tables and connection. Not API.
- */
-@NullMarked
-package dev.lockstep.readthrough.internal.jdbc;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,8 +1,0 @@
-/**
- * Checks that a JDBC connection leads to the database's primary, so that a stale read from a replica or a former primary
- * is not cached. Not API.
- */
-@NullMarked
-package dev.lockstep.readthrough.internal.primary;
-
-import org.jspecify.annotations.NullMarked;

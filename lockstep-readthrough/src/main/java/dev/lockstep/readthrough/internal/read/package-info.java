@@ -1,8 +1,0 @@
-/**
- * The read path: looks a key up in the near cache and in Redis, loads a miss from the database, and refreshes values
- * before they expire. Not API.
- */
-@NullMarked
-package dev.lockstep.readthrough.internal.read;
-
-import org.jspecify.annotations.NullMarked;

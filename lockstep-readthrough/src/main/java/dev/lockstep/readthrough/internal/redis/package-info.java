@@ -1,7 +1,0 @@
-/**
- * The Redis keys of a cache, and the commands and scripts that read, replace and delete them. Not API.
- */
-@NullMarked
-package dev.lockstep.readthrough.internal.redis;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Observes the statements of a load, and finds the tables and rows that they read. Not API. */
-@NullMarked
-package dev.lockstep.readthrough.internal.sql;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,7 +1,0 @@
-/**
- * What the components of a cache share: its settings, clocks, random values, and warnings that are logged once. Not API.
- */
-@NullMarked
-package dev.lockstep.readthrough.internal.support;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,8 +1,0 @@
-/**
- * The write path: before a transaction commits, takes the database locks of the changed keys and deletes those keys in
- * Redis. Not API.
- */
-@NullMarked
-package dev.lockstep.readthrough.internal.write;
-
-import org.jspecify.annotations.NullMarked;
