@@ -1,12 +1,13 @@
 package dev.lockstep.spring;
 
 import dev.lockstep.client.Lockstep;
-import dev.lockstep.spring.internal.ForeignVariableBindHandler;
-import dev.lockstep.spring.internal.config.RedissonConfiguration;
-import dev.lockstep.spring.internal.config.VersionCheck;
-import dev.lockstep.spring.internal.report.ConfigurationReport;
-import dev.lockstep.spring.internal.report.LockstepMeters;
-import dev.lockstep.spring.internal.report.UnboundProperties;
+import dev.lockstep.spring.internal.connection.setup.FactoryReplacer;
+import dev.lockstep.spring.internal.connection.setup.RedissonConfiguration;
+import dev.lockstep.spring.internal.connection.setup.VersionCheck;
+import dev.lockstep.spring.internal.support.ForeignVariableBindHandler;
+import dev.lockstep.spring.internal.support.report.ConfigurationReport;
+import dev.lockstep.spring.internal.support.report.LockstepMeters;
+import dev.lockstep.spring.internal.support.report.UnboundProperties;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.BeanDefinition;

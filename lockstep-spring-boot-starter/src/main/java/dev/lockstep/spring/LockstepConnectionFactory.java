@@ -2,13 +2,13 @@ package dev.lockstep.spring;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.Session;
-import dev.lockstep.spring.internal.WriterProbe;
 import dev.lockstep.spring.internal.connection.CacheWrite;
 import dev.lockstep.spring.internal.connection.ConnectionProvider;
 import dev.lockstep.spring.internal.connection.ExceptionTranslation;
 import dev.lockstep.spring.internal.connection.FactoryClient;
 import dev.lockstep.spring.internal.connection.TimeoutOverride;
 import dev.lockstep.spring.internal.connection.ViewConnections;
+import dev.lockstep.spring.internal.connection.WriterProbe;
 import dev.lockstep.spring.internal.session.ReactiveConnections;
 import dev.lockstep.spring.internal.session.RequestSession;
 import dev.lockstep.spring.internal.session.TokenPartMatcher;

@@ -3,6 +3,8 @@ package dev.lockstep.spring;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.spring.internal.session.LockstepSessionAutoConfiguration;
+import dev.lockstep.spring.internal.support.report.LockstepHealthAutoConfiguration;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -18,7 +20,7 @@ public final class Applications {
     private Applications() {}
 
     /** One with the starter, and no server named. */
-    static ApplicationContextRunner runner() {
+    public static ApplicationContextRunner runner() {
         return new ApplicationContextRunner()
                 .withConfiguration(AutoConfigurations.of(
                         SslAutoConfiguration.class,

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LinkConnection;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.spring.cache.LockstepCacheAutoConfiguration;
+import dev.lockstep.spring.internal.cache.LockstepCacheAutoConfiguration;
 import dev.lockstep.spring.internal.session.RequestSession;
 import dev.lockstep.spring.internal.session.SessionFactories;
 import io.micrometer.core.instrument.binder.MeterBinder;

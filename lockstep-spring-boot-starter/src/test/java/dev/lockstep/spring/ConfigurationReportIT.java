@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.spring.internal.EffectiveSettings;
-import dev.lockstep.spring.internal.report.ConfigurationReport;
-import dev.lockstep.spring.internal.report.LockstepHealth;
+import dev.lockstep.spring.internal.support.EffectiveSettings;
+import dev.lockstep.spring.internal.support.report.ConfigurationReport;
+import dev.lockstep.spring.internal.support.report.LockstepHealth;
 import java.util.HashMap;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.spring.internal.support.report.LockstepHealthAutoConfiguration;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;

@@ -8,6 +8,7 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.Session;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.spring.internal.session.LockstepSessionAutoConfiguration;
 import dev.lockstep.spring.internal.session.RequestSession;
 import dev.lockstep.spring.internal.session.SessionFilter;
 import java.net.URI;

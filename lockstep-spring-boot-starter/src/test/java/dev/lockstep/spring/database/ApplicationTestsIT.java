@@ -7,7 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.spring.internal.report.LockstepHealth;
+import dev.lockstep.spring.internal.support.report.LockstepHealth;
 import java.util.Objects;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;

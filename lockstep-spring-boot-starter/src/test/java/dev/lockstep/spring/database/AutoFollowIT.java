@@ -9,7 +9,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.internal.log.LogLines;
 import dev.lockstep.readthrough.TestDatabase;
-import dev.lockstep.spring.internal.report.LockstepHealth;
+import dev.lockstep.spring.internal.support.report.LockstepHealth;
 import java.io.IOException;
 import java.io.ObjectOutputStream;
 import java.io.Serial;

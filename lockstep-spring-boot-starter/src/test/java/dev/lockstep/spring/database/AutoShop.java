@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.TestDatabase;
-import dev.lockstep.spring.internal.report.LockstepHealth;
+import dev.lockstep.spring.internal.support.report.LockstepHealth;
 import java.time.Duration;
 import java.util.Map;
 import java.util.function.IntFunction;

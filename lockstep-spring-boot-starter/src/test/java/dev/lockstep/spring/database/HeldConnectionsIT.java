@@ -8,7 +8,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.Lookup;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.readthrough.TestPool;
-import dev.lockstep.spring.internal.key.StructuredKey;
+import dev.lockstep.spring.internal.database.key.StructuredKey;
 import java.sql.SQLException;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;

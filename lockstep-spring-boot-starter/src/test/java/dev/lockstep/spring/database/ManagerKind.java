@@ -1,7 +1,7 @@
 package dev.lockstep.spring.database;
 
 import dev.lockstep.spring.Tenant;
-import dev.lockstep.spring.internal.PinnedKeyCache;
+import dev.lockstep.spring.internal.cache.common.PinnedKeyCache;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;

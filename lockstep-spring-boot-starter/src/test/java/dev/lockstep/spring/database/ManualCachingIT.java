@@ -8,7 +8,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.readthrough.ReadThroughStats;
-import dev.lockstep.spring.internal.load.ManualLoad;
+import dev.lockstep.spring.internal.database.load.ManualLoad;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterAll;

@@ -3,7 +3,6 @@ package dev.lockstep.spring.internal.connection;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.Session;
 import dev.lockstep.client.View;
-import dev.lockstep.spring.internal.KeyCommandListener;
 import dev.lockstep.topology.Deployment;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import java.time.Duration;

@@ -1,6 +1,5 @@
 package dev.lockstep.spring.internal.connection;
 
-import dev.lockstep.spring.internal.KeyCommandListener;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.api.StatefulConnection;

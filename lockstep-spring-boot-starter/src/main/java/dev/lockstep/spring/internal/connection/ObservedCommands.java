@@ -1,6 +1,5 @@
 package dev.lockstep.spring.internal.connection;
 
-import dev.lockstep.spring.internal.KeyCommandListener;
 import java.lang.reflect.Method;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;

@@ -2,11 +2,11 @@ package dev.lockstep.spring.internal.database;
 
 import dev.lockstep.readthrough.Agreement;
 import dev.lockstep.readthrough.CacheSpec;
-import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
-import dev.lockstep.spring.internal.CacheNames;
-import dev.lockstep.spring.internal.ForeignVariableBindHandler;
-import dev.lockstep.spring.internal.group.CacheGroup;
-import dev.lockstep.spring.internal.key.SpringCacheFormat;
+import dev.lockstep.spring.internal.cache.common.CacheNames;
+import dev.lockstep.spring.internal.database.LockstepDatabaseProperties.Level;
+import dev.lockstep.spring.internal.database.group.CacheGroup;
+import dev.lockstep.spring.internal.database.key.SpringCacheFormat;
+import dev.lockstep.spring.internal.support.ForeignVariableBindHandler;
 import java.time.Duration;
 import java.util.Map;
 import java.util.function.Function;

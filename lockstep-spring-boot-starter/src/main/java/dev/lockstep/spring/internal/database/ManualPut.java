@@ -1,12 +1,12 @@
 package dev.lockstep.spring.internal.database;
 
 import dev.lockstep.readthrough.Lookup;
-import dev.lockstep.spring.internal.CacheNames;
-import dev.lockstep.spring.internal.group.CacheGroup;
-import dev.lockstep.spring.internal.group.KeyResolver;
-import dev.lockstep.spring.internal.key.ResolvedKey;
-import dev.lockstep.spring.internal.load.ManualLoad;
-import dev.lockstep.spring.internal.load.PendingLoad;
+import dev.lockstep.spring.internal.cache.common.CacheNames;
+import dev.lockstep.spring.internal.database.group.CacheGroup;
+import dev.lockstep.spring.internal.database.group.KeyResolver;
+import dev.lockstep.spring.internal.database.key.ResolvedKey;
+import dev.lockstep.spring.internal.database.load.ManualLoad;
+import dev.lockstep.spring.internal.database.load.PendingLoad;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

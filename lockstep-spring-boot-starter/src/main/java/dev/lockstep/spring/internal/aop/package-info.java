@@ -1,5 +1,0 @@
-/** The interceptors around methods whose annotations name a database cache. */
-@NullMarked
-package dev.lockstep.spring.internal.aop;
-
-import org.jspecify.annotations.NullMarked;

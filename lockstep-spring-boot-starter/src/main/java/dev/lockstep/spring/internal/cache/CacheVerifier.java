@@ -1,0 +1,171 @@
+package dev.lockstep.spring.internal.cache;
+
+import dev.lockstep.spring.internal.cache.common.CacheNames;
+import dev.lockstep.spring.internal.cache.ordinary.LockstepCache;
+import dev.lockstep.spring.internal.support.reflect.Delegates;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.cache.Cache;
+import org.springframework.cache.CacheManager;
+import org.springframework.cache.interceptor.CacheOperation;
+import org.springframework.cache.support.AbstractValueAdaptingCache;
+import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
+import org.springframework.core.env.Environment;
+import org.springframework.data.redis.cache.RedisCache;
+
+/**
+ * Finds cache properties that have no effect. It resolves each cache that an annotation names, and checks that it was <em>extended</em>:
+ * replaced by the configured near (in-process) cache or database cache (one kept consistent with a database).
+ *
+ * <p>A <em>limitation</em> records that a property has no effect on some cache; a <em>caveat</em>, that it may do less than expected.
+ */
+record CacheVerifier(CacheManagerPostProcessor managers, Environment environment) {
+
+    private record CacheReference(CacheManager manager, String name) {}
+
+    /** The reason for each property that has no effect. */
+    Map<String, String> findIneffective() {
+        Map<String, String> ineffective = new TreeMap<>();
+        check(CacheFeatures.DATABASE_PREFIX, managers.features().databaseNames, ineffective);
+        check(CacheFeatures.NEAR_PREFIX, managers.features().nearNames, ineffective);
+        List<String> settings =
+                new ArrayList<>(List.of("on-failure", "timeout", "defer-evictions", "clear-whole-database"));
+        if (managers.features().properties.caching().allManagers()) {
+            settings.add("all-managers");
+        }
+        for (String setting : settings) {
+            String property = "lockstep.caching." + setting;
+            // Only for a property that is set, since this creates lazy managers.
+            String inactiveReason = isExplicit(property) ? managers.inactiveReason() : null;
+            if (inactiveReason != null) {
+                ineffective.put(property, inactiveReason);
+            }
+        }
+        return ineffective;
+    }
+
+    private boolean isExplicit(String property) {
+        return Binder.get(environment).bind(property, String.class).isBound();
+    }
+
+    /**
+     * Checks each cache name or pattern that is configured under one property prefix ({@code group}), and adds the failures to
+     * {@code ineffective}.
+     */
+    private void check(String group, CacheNames names, Map<String, String> ineffective) {
+        boolean isDatabase = group.equals(CacheFeatures.DATABASE_PREFIX);
+        for (String pattern : names.patterns()) {
+            String property = CacheNames.property(group, pattern);
+            // Non-null if no cache manager at all was extended.
+            String inactiveReason = managers.inactiveReason();
+            if (inactiveReason != null) {
+                ineffective.put(property, inactiveReason);
+                continue;
+            }
+            Set<CacheReference> references = referencesMatching(names, pattern);
+            // No annotation names this cache, so test it with a trial instance.
+            if (references.isEmpty()
+                    && isDatabase
+                    && !CacheNames.hasWildcard(pattern)
+                    && !managers.isAutoConfigured()) {
+                managers.extenderOf(pattern).checkExtensible(pattern);
+            }
+            // The property is ineffective if no reference was extended, or if one still gets a plain Redis cache,
+            // whose evictions would not reach the database cache.
+            boolean anyExtended = false;
+            boolean losesEvictions = false;
+            for (CacheReference reference : references) {
+                List<Cache> layers = layersOf(reference);
+                String reason = layers.isEmpty() ? null : whyNotExtended(reference, layers, isDatabase, names);
+                if (reason != null) {
+                    managers.features().addLimitation(property, reference.name(), reason);
+                    losesEvictions |= isDatabase && layers.stream().anyMatch(RedisCache.class::isInstance);
+                } else if (isDatabase) {
+                    checkLayers(property, reference.name(), layers);
+                }
+                anyExtended |= reason == null;
+            }
+            String limitation = managers.features().limitations().get(property);
+            if (limitation != null && (!anyExtended || losesEvictions)) {
+                ineffective.put(property, limitation);
+            }
+        }
+    }
+
+    /**
+     * The layers of the referenced cache: the cache that the manager returns, and the caches that it wraps. Empty if it cannot be resolved
+     * now.
+     */
+    private static List<Cache> layersOf(CacheReference reference) {
+        try {
+            Cache cache = reference.manager().getCache(reference.name());
+            return cache == null ? List.of() : Delegates.find(cache, Cache.class, Cache.class);
+        } catch (RuntimeException e) {
+            return List.of(); // the manager may need a tenant; checked on first use
+        }
+    }
+
+    private void checkLayers(String property, String name, List<Cache> layers) {
+        for (Cache layer : layers) {
+            if (layer instanceof TransactionAwareCacheDecorator) {
+                managers.features()
+                        .addCaveat(
+                                property,
+                                name,
+                                "is wrapped in a TransactionAwareCacheDecorator, which delays evictions until after"
+                                        + " the commit. Call setTransactionAware on the cache manager instead");
+            } else if (layer instanceof AbstractValueAdaptingCache && !(layer instanceof RedisCache)) {
+                managers.features()
+                        .addCaveat(
+                                property,
+                                name,
+                                "is wrapped in a " + layer.getClass().getName() + ", which may return stale values");
+            }
+        }
+    }
+
+    private Set<CacheReference> referencesMatching(CacheNames names, String pattern) {
+        Set<CacheReference> references = new LinkedHashSet<>();
+        managers.operations().forEach((name, operations) -> {
+            if (pattern.equals(names.match(name, !managers.isAutoConfigured()))) {
+                for (CacheOperation operation : operations) {
+                    CacheManager manager = managers.managerOf(operation);
+                    if (manager != null) {
+                        references.add(new CacheReference(manager, name));
+                    }
+                }
+            }
+        });
+        return references;
+    }
+
+    /** Explains why the referenced cache was not replaced as configured; null if it was. */
+    private @Nullable String whyNotExtended(
+            CacheReference reference, List<Cache> layers, boolean isDatabase, CacheNames names) {
+        Cache redisLayer =
+                layers.stream().filter(RedisCache.class::isInstance).findFirst().orElse(layers.get(0));
+        if (names.match(redisLayer.getName(), /* ignoreOptions= */ true) == null) {
+            return "the cache manager renames this cache to '" + redisLayer.getName()
+                    + "'. In the property, use that name or a pattern that matches it";
+        }
+
+        if (layers.stream()
+                .anyMatch(layer -> managers.features().isDatabaseCache(layer)
+                        || (!isDatabase
+                                && layer instanceof LockstepCache lockstepCache
+                                && lockstepCache.hasNearCache()))) {
+            return null;
+        }
+        return redisLayer instanceof RedisCache && !managers.extensionFailures().isEmpty()
+                ? String.join("; ", managers.extensionFailures())
+                : "the cache manager " + reference.manager().getClass().getName() + " returns a "
+                        + redisLayer.getClass().getName()
+                        + ". Expected a cache that comes from RedisCacheManager.getCache";
+    }
+}

@@ -1,0 +1,159 @@
+package dev.lockstep.spring.internal.cache;
+
+import dev.lockstep.spring.internal.support.reflect.CacheManagerAccessor;
+import dev.lockstep.spring.internal.support.reflect.PrivateField;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+import org.springframework.cache.Cache;
+import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
+import org.springframework.data.redis.cache.RedisCache;
+
+/**
+ * Replaces the internal cache map of an application's own cache manager, and <em>extends</em> each cache (substitutes Lockstep's
+ * implementation) on its first lookup.
+ *
+ * <p>A proxy around the manager would miss calls from within it, and could not subclass a final class. This way the manager keeps its
+ * identity, and its overrides of {@code getCache}, {@code createRedisCache} and {@code decorateCache} run around the extended caches.
+ */
+@SuppressWarnings("serial")
+final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
+
+    /** Calls the manager's non-public methods, such as {@code getMissingCache} and {@code decorateCache}. */
+    private final CacheManagerAccessor parts;
+
+    private final CacheExtender extender;
+    /** The caches that have already been through extension. */
+    private final Map<String, Cache> resolved = new ConcurrentHashMap<>();
+
+    /** The names being resolved, to stop recursion when the manager's overrides look up caches. Guarded by this. */
+    private final Set<String> resolving = new HashSet<>();
+
+    /** The cache created at this thread's last miss. It is created before the map is locked, since the manager's overrides may block. */
+    @SuppressWarnings("ThreadLocalUsage") // one for each manager
+    private final ThreadLocal<@Nullable PreparedCache> missing = new ThreadLocal<>();
+
+    /** @param cache null while it is being created */
+    private record PreparedCache(String name, @Nullable Cache cache) {}
+
+    private ExtendingCacheMap(CacheManagerAccessor parts, CacheExtender extender) {
+        this.parts = parts;
+        this.extender = extender;
+    }
+
+    @SuppressWarnings("unchecked")
+    static void install(CacheManagerAccessor parts, CacheExtender extender) {
+        ExtendingCacheMap caches = new ExtendingCacheMap(parts, extender);
+        caches.putAll((Map<String, Cache>) Objects.requireNonNull(PrivateField.CACHE_MAP.get(parts.manager())));
+        PrivateField.CACHE_MAP.set(parts.manager(), caches);
+    }
+
+    @Override
+    @SuppressWarnings("ReferenceEquality")
+    public @Nullable Cache get(Object name) {
+        Cache stored = super.get(name);
+        if (stored == null && !Thread.holdsLock(this)) {
+            // After a miss, Spring locks this map and calls get() again. Create the cache now; that second call
+            // extends and returns it.
+            prepare((String) name);
+            return null;
+        }
+        return stored != null && stored == resolved.get(name) ? stored : resolve((String) name);
+    }
+
+    private void prepare(String name) {
+        PreparedCache outer = missing.get();
+        // This is a nested lookup during the creation of another cache.
+        if (outer != null && outer.cache() == null) {
+            return;
+        }
+        missing.set(new PreparedCache(name, null));
+        Cache cache = null;
+        try {
+            cache = parts.missingCache(name);
+        } catch (RuntimeException e) {
+            // Ignored: if Spring goes on to create the cache, it gets the same exception.
+        } finally {
+            missing.set(cache == null ? null : new PreparedCache(name, cache));
+        }
+    }
+
+    @SuppressWarnings("ReferenceEquality")
+    private synchronized @Nullable Cache resolve(String name) {
+        Cache stored = super.get(name);
+        if ((stored != null && stored == resolved.get(name)) || !resolving.add(name)) {
+            return stored;
+        }
+        try {
+            Cache cache = stored == null ? create(name) : extendStored(name, stored);
+            if (cache != null) {
+                resolved.put(name, cache);
+                put(name, cache);
+            }
+            return cache;
+        } finally {
+            resolving.remove(name);
+        }
+    }
+
+    private @Nullable Cache create(String name) {
+        PreparedCache prepared = missing.get();
+        missing.remove();
+        Cache cache = prepared != null && prepared.name().equals(name) ? prepared.cache() : parts.missingCache(name);
+        if (cache == null) {
+            return null;
+        }
+        Cache decorated = extendAndDecorate(cache);
+        parts.addCacheName(name);
+        return decorated;
+    }
+
+    /**
+     * Extends a cache that the manager has already decorated. A custom decorator cannot be unwrapped, so the cache is then recreated and
+     * decorated again.
+     */
+    private Cache extendStored(String name, Cache stored) {
+        if (targetOf(stored) instanceof RedisCache || !extender.covers(stored.getName())) {
+            return extendTarget(stored);
+        }
+        Cache undecorated = parts.loadCaches().stream()
+                .filter(cache -> cache.getName().equals(name))
+                .findFirst()
+                .orElseGet(() -> parts.missingCache(name));
+        return undecorated == null ? stored : extendAndDecorate(undecorated);
+    }
+
+    private Cache extendAndDecorate(Cache cache) {
+        boolean isTransactionAware = parts.manager().isTransactionAware();
+        Cache extended = cache instanceof RedisCache redis ? extender.extend(redis, isTransactionAware) : cache;
+        // A RedisCacheAdapter wraps a cache that is kept consistent with a database. It needs its evictions before the
+        // commit, so it must not be made transaction-aware.
+        parts.manager().setTransactionAware(isTransactionAware && !(extended instanceof RedisCacheAdapter));
+        try {
+            return extendTarget(parts.decorate(extended)); // a decorator may have built another RedisCache
+        } finally {
+            parts.manager().setTransactionAware(isTransactionAware);
+        }
+    }
+
+    /** Extends a {@code RedisCache} that is bare or inside Spring's transaction-aware decorator. Returns any other cache unchanged. */
+    private Cache extendTarget(Cache cache) {
+        if (!(targetOf(cache) instanceof RedisCache target)) {
+            return cache;
+        }
+        boolean isDeferred = cache instanceof TransactionAwareCacheDecorator;
+        RedisCache extended = extender.extend(target, isDeferred);
+        return isDeferred && !(extended instanceof RedisCacheAdapter)
+                ? new TransactionAwareCacheDecorator(extended)
+                : extended;
+    }
+
+    private static Cache targetOf(Cache cache) {
+        return cache.getClass() == TransactionAwareCacheDecorator.class
+                ? ((TransactionAwareCacheDecorator) cache).getTargetCache()
+                : cache;
+    }
+}

@@ -1,0 +1,103 @@
+package dev.lockstep.spring.internal.cache;
+
+import dev.lockstep.spring.internal.cache.common.CacheNames;
+import java.lang.reflect.Method;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.LinkedHashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.cache.Cache;
+import org.springframework.data.redis.cache.RedisCache;
+import org.springframework.data.redis.cache.RedisCacheManager;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * The replacement for Spring Boot's cache manager. Its {@link CacheExtender} replaces each of Spring's caches by an outage-tolerant cache,
+ * or by a <em>database cache</em>, which is kept consistent with a database. It also returns the caches of {@link NamedCaches} beans.
+ */
+final class LockstepCaches extends RedisCacheManager {
+
+    /** Since Spring 7. */
+    private static final @Nullable Method RESET_CACHES_METHOD =
+            ReflectionUtils.findMethod(RedisCacheManager.class, "resetCaches");
+
+    private final CacheExtender extender;
+    private final CacheNames databaseNames;
+    private final ObjectProvider<NamedCaches> cacheProviders;
+    private final Map<String, Cache> resolvedCaches = new ConcurrentHashMap<>();
+
+    LockstepCaches(CacheExtender extender, CacheNames databaseNames, ObjectProvider<NamedCaches> cacheProviders) {
+        super(
+                extender.context.writer(),
+                extender.accessor.defaults(),
+                extender.accessor.manager().isAllowRuntimeCacheCreation(),
+                extender.accessor.configurations());
+        setTransactionAware(extender.accessor.manager().isTransactionAware());
+        this.extender = extender;
+        this.databaseNames = databaseNames;
+        this.cacheProviders = cacheProviders;
+    }
+
+    @Override
+    public @Nullable Cache getCache(String name) {
+        Cache cache = resolvedCaches.get(name);
+        if (cache == null) {
+            // Resolved lazily, since these beans may depend on this one.
+            cache = cacheProviders
+                    .orderedStream()
+                    .flatMap(provider -> Stream.ofNullable(provider.cache(name)))
+                    .findFirst()
+                    .orElseGet(() -> super.getCache(name));
+            if (cache instanceof RedisCacheAdapter adapter) {
+                cache = adapter.target(); // unwrap the database cache
+            }
+            if (cache != null) {
+                resolvedCaches.put(name, cache);
+            }
+        }
+        return cache;
+    }
+
+    @Override
+    public Collection<String> getCacheNames() {
+        Set<String> names = new LinkedHashSet<>(super.getCacheNames());
+        databaseNames.patterns().stream()
+                .filter(name -> !CacheNames.hasWildcard(name))
+                .forEach(names::add);
+        cacheProviders.orderedStream().forEach(provider -> names.addAll(provider.names()));
+        return Collections.unmodifiableSet(names);
+    }
+
+    @Override
+    protected @Nullable RedisCache getMissingCache(String name) {
+        return databaseNames.patterns().contains(name)
+                ? createRedisCache(name, getDefaultCacheConfiguration())
+                : super.getMissingCache(name);
+    }
+
+    @Override
+    protected Cache decorateCache(Cache cache) {
+        RedisCache extended = extender.extend((RedisCache) cache, isTransactionAware());
+        // A database cache (the adapter) must see evictions before the commit, so it gets no transaction-aware
+        // decorator.
+        return extended instanceof RedisCacheAdapter ? extended : super.decorateCache(extended);
+    }
+
+    /** Overrides a method of Spring 7. The application may have configured how Spring Data resets caches. */
+    public void resetCaches() {
+        if (RESET_CACHES_METHOD != null) {
+            ReflectionUtils.invokeMethod(RESET_CACHES_METHOD, extender.accessor.manager());
+        }
+        for (String name : getCacheNames()) {
+            Cache cache = getCache(name);
+            if (cache != null) {
+                cache.clear();
+            }
+        }
+    }
+}

@@ -1,0 +1,384 @@
+package dev.lockstep.spring.internal.database.aop;
+
+import dev.lockstep.spring.internal.cache.common.BeanMethod;
+import dev.lockstep.spring.internal.cache.common.CacheNames;
+import dev.lockstep.spring.internal.cache.common.ExtendedManagers;
+import dev.lockstep.spring.internal.database.load.CachedCall;
+import dev.lockstep.spring.internal.database.load.NestedCalls;
+import java.lang.reflect.Method;
+import java.util.Collection;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
+import javax.sql.DataSource;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.aopalliance.intercept.MethodInvocation;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.Advisor;
+import org.springframework.aop.Pointcut;
+import org.springframework.aop.ProxyMethodInvocation;
+import org.springframework.aop.framework.Advised;
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.support.ComposablePointcut;
+import org.springframework.aop.support.DefaultPointcutAdvisor;
+import org.springframework.aop.support.StaticMethodMatcher;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.config.SmartInstantiationAwareBeanPostProcessor;
+import org.springframework.cache.Cache;
+import org.springframework.cache.CacheManager;
+import org.springframework.cache.interceptor.BeanFactoryCacheOperationSourceAdvisor;
+import org.springframework.cache.interceptor.CacheAspectSupport;
+import org.springframework.cache.interceptor.CacheOperation;
+import org.springframework.cache.interceptor.CacheOperationSource;
+import org.springframework.cache.interceptor.CachePutOperation;
+import org.springframework.cache.interceptor.CacheableOperation;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
+import org.springframework.transaction.TransactionManager;
+import org.springframework.transaction.interceptor.BeanFactoryTransactionAttributeSourceAdvisor;
+import org.springframework.transaction.interceptor.MatchAlwaysTransactionAttributeSource;
+import org.springframework.transaction.interceptor.TransactionAttribute;
+import org.springframework.transaction.interceptor.TransactionAttributeSource;
+import org.springframework.transaction.interceptor.TransactionInterceptor;
+import org.springframework.transaction.interceptor.TransactionalProxy;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+import org.springframework.util.function.SingletonSupplier;
+
+/**
+ * Reorders and adds advisors around methods whose annotations name a database cache (one that is kept consistent with a database).
+ *
+ * <p>Spring usually runs the transaction inside the cache's interceptor, so that a hit needs no connection. That suits {@code @Cacheable},
+ * but {@code @CacheEvict} and {@code @CachePut} would come after the commit. So for these, the transaction moves outside. Further advisors
+ * track each call in a thread-local {@link CachedCall}, which links a miss to its put.
+ */
+public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareBeanPostProcessor {
+
+    /** For a cache that cannot be resolved yet. Such calls are tracked, but their transactions are not moved. */
+    private static final String UNKNOWN_PATTERN = "?";
+
+    private static final String ENTERED_ATTRIBUTE = CacheAdvisorPostProcessor.class.getName() + ".entered";
+
+    private final ConfigurableListableBeanFactory beans;
+    private final CacheNames databaseCacheNames;
+    private final ObjectProvider<CacheOperationSource> operationSources;
+    private final ObjectProvider<PlatformTransactionManager> transactionManagers;
+    private final Supplier<@Nullable TransactionAttributeSource> transactionAttributes;
+    private final Map<List<String>, String> patternByCache = new ConcurrentHashMap<>();
+    private final OperationMatcher cachedMethods;
+    private final OperationMatcher putMethods;
+    private final OperationMatcher preCommitMethods;
+    private final OperationMatcher evictOnSuccessMethods;
+    private final OperationMatcher databaseMethods;
+    private final OperationMatcher ordinaryReadMethods;
+    private final OperationMatcher changeMethods;
+    private final Set<String> interceptedBeans = ConcurrentHashMap.newKeySet();
+    private volatile @Nullable CacheOperationSource operationSource;
+
+    /**
+     * @param transactionManagers for repositories that begin their own transactions
+     * @param preCommitPatterns the caches that must be invalidated before the commit
+     */
+    public CacheAdvisorPostProcessor(
+            ConfigurableListableBeanFactory beans,
+            ObjectProvider<CacheOperationSource> operationSources,
+            ObjectProvider<PlatformTransactionManager> transactionManagers,
+            ObjectProvider<TransactionAttributeSource> transactionAttributes,
+            CacheNames databaseCacheNames,
+            Set<String> preCommitPatterns) {
+        this.beans = beans;
+        this.databaseCacheNames = databaseCacheNames;
+        this.operationSources = operationSources;
+        this.transactionManagers = transactionManagers;
+        // needed for every call, so looked up only once
+        this.transactionAttributes = SingletonSupplier.ofNullable(transactionAttributes::getIfUnique);
+        // With wildcard patterns, track the calls of all caches. Tracking is harmless for a cache that is not a
+        // database cache, unlike moving its transaction.
+        boolean tracksAll = databaseCacheNames.patterns().stream().anyMatch(CacheNames::hasWildcard);
+        Predicate<String> mayBeCovered = pattern -> tracksAll || !pattern.isEmpty();
+        cachedMethods = new OperationMatcher(operation -> targetsCache(operation, mayBeCovered));
+        putMethods = new OperationMatcher(
+                operation -> operation instanceof CachePutOperation && targetsCache(operation, mayBeCovered));
+        evictOnSuccessMethods = new OperationMatcher(
+                operation -> FailureEvictor.isSkippedOnFailure(operation) && targetsCache(operation, mayBeCovered));
+        preCommitMethods = new OperationMatcher(operation ->
+                !(operation instanceof CacheableOperation) && targetsCache(operation, preCommitPatterns::contains));
+        databaseMethods = new OperationMatcher(operation -> targetsCache(operation, pattern -> !pattern.isEmpty()));
+        ordinaryReadMethods = new OperationMatcher(operation -> operation instanceof CacheableOperation
+                && targetsCache(operation, pattern -> pattern.isEmpty() || pattern.equals(UNKNOWN_PATTERN)));
+        changeMethods = new OperationMatcher(operation -> !(operation instanceof CacheableOperation));
+    }
+
+    @Override
+    public Object getEarlyBeanReference(Object bean, String name) {
+        return postProcessAfterInitialization(bean, name);
+    }
+
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+        // Another post-processor may have put its own proxy around Spring's.
+        for (Object layer = bean; layer instanceof Advised proxy; layer = AopProxyUtils.getSingletonTarget(layer)) {
+            int cacheIndex = indexOf(proxy, BeanFactoryCacheOperationSourceAdvisor.class);
+            if (cacheIndex >= 0 && !proxy.isFrozen()) {
+                rearrangeAdvisors(proxy, cacheIndex, name);
+                interceptedBeans.add(name);
+            }
+        }
+        return bean;
+    }
+
+    boolean intercepts(String beanName) {
+        return interceptedBeans.contains(beanName);
+    }
+
+    private static int indexOf(Advised proxy, Class<? extends Advisor> type) {
+        Advisor[] advisors = proxy.getAdvisors();
+        for (int i = 0; i < advisors.length; i++) {
+            if (type.isInstance(advisors[i])) {
+                return i;
+            }
+        }
+        return -1;
+    }
+
+    /**
+     * Produces this order, outermost first: the transaction of methods that evict before the commit, {@link #trackCall},
+     * {@link #evictOnFailure}, Spring's cache interceptor, {@link #runMethod}, the transaction of other methods, and {@link #markEntered}.
+     * A transaction advisor that is already outside the cache interceptor stays there.
+     */
+    private void rearrangeAdvisors(Advised proxy, int cacheIndex, String name) {
+        int transactionIndex = indexOf(proxy, BeanFactoryTransactionAttributeSourceAdvisor.class);
+        if (transactionIndex > cacheIndex) {
+            var original = (BeanFactoryTransactionAttributeSourceAdvisor) proxy.getAdvisors()[transactionIndex];
+            proxy.removeAdvisor(transactionIndex);
+            proxy.addAdvisor(
+                    transactionIndex,
+                    new DefaultPointcutAdvisor(
+                            restrict(original.getPointcut(), preCommitMethods.negate()), original.getAdvice()));
+            proxy.addAdvisor(
+                    cacheIndex++,
+                    new DefaultPointcutAdvisor(
+                            restrict(original.getPointcut(), preCommitMethods), original.getAdvice()));
+        } else if (isRepository(proxy)) {
+            proxy.addAdvisor(cacheIndex++, around(preCommitMethods, this::inTransaction));
+        }
+        var caching = (BeanFactoryCacheOperationSourceAdvisor) proxy.getAdvisors()[cacheIndex];
+        Supplier<Boolean> dependsOnDatabase = SingletonSupplier.of(() -> dependsOnDataSource(name, new HashSet<>()));
+        NestedCalls nestedCalls = new NestedCalls(dependsOnDatabase::get);
+        proxy.replaceAdvisor(caching, new DefaultPointcutAdvisor(caching.getPointcut(), (MethodInterceptor)
+                invocation -> useCaches(invocation, (MethodInterceptor) caching.getAdvice(), nestedCalls)));
+        SingletonSupplier<FailureEvictor> failureEvictor = SingletonSupplier.of(
+                () -> new FailureEvictor((CacheAspectSupport) caching.getAdvice(), beans, databaseCacheNames));
+        proxy.addAdvisor(cacheIndex + 1, around(cachedMethods, this::runMethod));
+        proxy.addAdvisor(
+                cacheIndex, around(evictOnSuccessMethods, invocation -> evictOnFailure(invocation, failureEvictor)));
+        proxy.addAdvisor(cacheIndex, around(cachedMethods, this::trackCall));
+        proxy.addAdvisor(around(evictOnSuccessMethods, CacheAdvisorPostProcessor::markEntered));
+    }
+
+    /** Calls Spring's cache interceptor, unless it could bring an old value into the load of a database cache. */
+    private @Nullable Object useCaches(MethodInvocation invocation, MethodInterceptor caching, NestedCalls nestedCalls)
+            throws Throwable {
+        Method method = invocation.getMethod();
+        Class<?> type = typeOf(invocation);
+        if (!NestedCalls.isNested() || !ordinaryReadMethods.matches(method, type)) {
+            return caching.invoke(invocation);
+        }
+        boolean changesCaches = changeMethods.matches(method, type);
+        // A database cache among its caches shows that the method queries, and must get no value from a probe.
+        return databaseMethods.matches(method, type) && !changesCaches
+                ? invocation.proceed()
+                : nestedCalls.invoke(invocation, caching, changesCaches);
+    }
+
+    /** Whether a DataSource is among the bean's direct or indirect dependencies. */
+    private boolean dependsOnDataSource(String bean, Set<String> visited) {
+        return visited.add(bean)
+                && ((beans.containsBean(bean) && beans.isTypeMatch(bean, DataSource.class))
+                        || Stream.of(beans.getDependenciesForBean(bean))
+                                .anyMatch(dependency -> dependsOnDataSource(dependency, visited)));
+    }
+
+    /**
+     * Records that the method itself was reached. A call that an outer advisor rejects, as validation does, has changed nothing and needs
+     * no eviction.
+     */
+    private static @Nullable Object markEntered(MethodInvocation invocation) throws Throwable {
+        ((ProxyMethodInvocation) invocation).setUserAttribute(ENTERED_ATTRIBUTE, true);
+        return invocation.proceed();
+    }
+
+    private static Advisor around(OperationMatcher matcher, MethodInterceptor advice) {
+        return new DefaultPointcutAdvisor(restrict(Pointcut.TRUE, matcher), advice);
+    }
+
+    /**
+     * Wraps Spring's cache interceptor in a {@code CachedCall}, which tells the cache whether a put stores a loaded value (no
+     * {@code @CachePut}), and whether the method has its own transaction.
+     */
+    private @Nullable Object trackCall(MethodInvocation invocation) throws Throwable {
+        Class<?> type = typeOf(invocation);
+        int propagation = effectivePropagation(invocation.getMethod(), type);
+        CachedCall call = CachedCall.begin(
+                new BeanMethod(invocation.getMethod(), type),
+                invocation.getArguments(),
+                !putMethods.matches(invocation.getMethod(), type),
+                propagation == TransactionDefinition.PROPAGATION_REQUIRES_NEW);
+        if (propagation == TransactionDefinition.PROPAGATION_NOT_SUPPORTED) {
+            call.markAutocommitted();
+        }
+        try {
+            return invocation.proceed();
+        } finally {
+            call.end();
+        }
+    }
+
+    private static Class<?> typeOf(MethodInvocation invocation) {
+        Object target = invocation.getThis();
+        return target == null ? invocation.getMethod().getDeclaringClass() : target.getClass();
+    }
+
+    /**
+     * Performs a method's {@code @CacheEvict} and {@code @CachePut} evictions if it fails. Spring skips them then, although the method's
+     * changes may still be committed.
+     */
+    private @Nullable Object evictOnFailure(
+            MethodInvocation invocation, SingletonSupplier<FailureEvictor> failureEvictor) throws Throwable {
+        Object result;
+        try {
+            result = invocation.proceed();
+        } catch (Throwable e) {
+            CachedCall.markFailing();
+            // In an outage of the database, an eviction would take away the only values that can still be read.
+            if (((ProxyMethodInvocation) invocation).getUserAttribute(ENTERED_ATTRIBUTE) == null
+                    || CachedCall.neverReachedDatabase()) {
+                throw e;
+            }
+            // Evict, unless the method's own transaction has already ended with a rollback. That can happen for caches
+            // that evict after the commit, whose transaction stays inside this advisor.
+            if (!CachedCall.sawOnlyRollbacks()
+                    || TransactionSynchronizationManager.isActualTransactionActive()
+                    || transactionOf(invocation.getMethod(), typeOf(invocation)) == null) {
+                failureEvictor.obtain().evict(invocation);
+            }
+            throw e;
+        }
+        return result instanceof CompletableFuture<?> future
+                ? future.whenComplete((value, failure) -> {
+                    if (failure != null) {
+                        failureEvictor.obtain().evict(invocation);
+                    }
+                })
+                : result;
+    }
+
+    private @Nullable TransactionAttribute transactionOf(Method method, Class<?> type) {
+        TransactionAttributeSource source = transactionAttributes.get();
+        return source == null ? null : source.getTransactionAttribute(method, type);
+    }
+
+    /** The method's transaction propagation; SUPPORTS if no transaction is active or the method has no transaction attribute. */
+    private int effectivePropagation(Method method, Class<?> type) {
+        TransactionAttribute attribute =
+                TransactionSynchronizationManager.isActualTransactionActive() ? transactionOf(method, type) : null;
+        return attribute == null ? TransactionDefinition.PROPAGATION_SUPPORTS : attribute.getPropagationBehavior();
+    }
+
+    /**
+     * Runs the method itself, inside Spring's cache interceptor. It runs again if its result is rejected, for example because a database
+     * replica answered.
+     */
+    private @Nullable Object runMethod(MethodInvocation invocation) throws Throwable {
+        // Each attempt uses a clone, since an invocation can proceed only once.
+        return CachedCall.propagateToAsyncResult(CachedCall.runWithRetries(
+                () -> ((ProxyMethodInvocation) invocation).invocableClone().proceed()));
+    }
+
+    /** A repository of Spring Data begins its transactions in an inner proxy, whose advisor cannot be moved here. */
+    private static boolean isRepository(Advised proxy) {
+        Class<?> target = proxy.getTargetClass();
+        return target != null && TransactionalProxy.class.isAssignableFrom(target);
+    }
+
+    private @Nullable Object inTransaction(MethodInvocation invocation) throws Throwable {
+        TransactionManager manager = transactionManagers.getIfUnique();
+        return manager == null
+                ? invocation.proceed()
+                : new TransactionInterceptor(manager, new MatchAlwaysTransactionAttributeSource()).invoke(invocation);
+    }
+
+    private static Pointcut restrict(Pointcut pointcut, StaticMethodMatcher matcher) {
+        return new ComposablePointcut(pointcut).intersection(matcher);
+    }
+
+    /**
+     * Whether the operation may use a cache whose configured pattern passes the test. Without cache names, a resolver may choose any cache.
+     */
+    private boolean targetsCache(CacheOperation operation, Predicate<String> patterns) {
+        return operation.getCacheNames().isEmpty()
+                || operation.getCacheNames().stream().anyMatch(name -> patterns.test(patternOf(operation, name)));
+    }
+
+    /** The configured name or pattern that covers an annotation's cache; empty if none does. Evaluated on a method's first call. */
+    private String patternOf(CacheOperation operation, String name) {
+        List<String> key = List.of(operation.getCacheManager(), operation.getCacheResolver(), name);
+        String pattern = patternByCache.get(key);
+        if (pattern == null) {
+            String direct = databaseCacheNames.match(name, true);
+            String found = direct != null ? direct : patternOfActualName(operation, name);
+            pattern = Objects.requireNonNullElse(patternByCache.putIfAbsent(key, found), found);
+        }
+        return pattern;
+    }
+
+    /** Matches the name of the cache that the manager returns, which may differ from the name in the annotation. */
+    private String patternOfActualName(CacheOperation operation, String name) {
+        try {
+            CacheManager manager = beans.getBean(ExtendedManagers.class).managerOf(operation);
+            Cache cache = manager == null ? null : manager.getCache(name);
+            return cache == null
+                    ? UNKNOWN_PATTERN
+                    : Objects.toString(databaseCacheNames.match(cache.getName(), true), "");
+        } catch (RuntimeException e) {
+            return UNKNOWN_PATTERN; // a later call may have the tenant that the manager needs
+        }
+    }
+
+    /** Matches the methods that have a certain cache annotation. */
+    private final class OperationMatcher extends StaticMethodMatcher {
+
+        private final Predicate<CacheOperation> filter;
+
+        OperationMatcher(Predicate<CacheOperation> filter) {
+            this.filter = filter;
+        }
+
+        @Override
+        public boolean matches(Method method, Class<?> type) {
+            CacheOperationSource source = operationSource;
+            if (source == null) {
+                source = operationSources.getObject();
+                operationSource = source;
+            }
+            Collection<CacheOperation> operations = source.getCacheOperations(method, type);
+            return operations != null && operations.stream().anyMatch(filter);
+        }
+
+        StaticMethodMatcher negate() {
+            return new StaticMethodMatcher() {
+                @Override
+                public boolean matches(Method method, Class<?> type) {
+                    return !OperationMatcher.this.matches(method, type);
+                }
+            };
+        }
+    }
+}

@@ -1,0 +1,178 @@
+package dev.lockstep.spring.internal.database.follow;
+
+import dev.lockstep.readthrough.FollowRule;
+import java.util.Collection;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import org.springframework.util.StringUtils;
+
+/**
+ * Decides which follow rules name the rows that each cached method reads.
+ *
+ * <p>A rule can apply only if the method's key has its shape. That is not enough, since {@code search(term)} has the same shape as
+ * {@code findBySku(sku)}. So the rule goes to the methods whose variables are named like its columns. If no method has such names, it goes to
+ * those of the right shape, provided that they agree on their names, and these suggest no other meaning. A method without a rule only loses hits.
+ */
+final class RuleMatcher {
+
+    private static final Pattern CRITERION = Pattern.compile("By([A-Z].*)");
+
+    /** Includes Spring Data's keywords for comparisons other than equality. */
+    private static final Pattern SEARCH_METHOD = Pattern.compile(
+            "^search|By.*(Like|Contain(s|ing)|(Start|End)(s|ing)With|Between|Than|Before|After|Not|Or|In|Regex|IgnoreCase)(?![a-z])");
+
+    /** The ID of something else, a plural, or the argument of a page or a search. */
+    private static final Pattern OTHER_MEANING = Pattern.compile(
+            ".+(Id|ID|[._]id|s)|(?i)page(No|Num|Number|Index|Size)?|size|limit|offset|count|term|query|q|keyword|prefix|pattern|search.*");
+
+    private static final Map<String, String> ABBREVIATIONS = Map.of("Pid", "parentid", "Uid", "userid");
+
+    /** @param shape null if it is not understood */
+    record MethodKey(String methodName, @Nullable KeyShape shape, List<String> parameterNames) {
+        /** The argument of {@code findByCategoryId(id)} counts as {@code categoryId}. */
+        List<String> variables() {
+            List<String> names = shape == null ? List.of() : shape.variables();
+            Matcher criterion = CRITERION.matcher(methodName);
+            boolean isQualified = names.size() == 1
+                    && criterion.find()
+                    && (names.get(0).length() == 1
+                            || normalize(criterion.group(1)).endsWith(normalize(names.get(0))));
+            return isQualified ? List.of(StringUtils.uncapitalize(criterion.group(1))) : names;
+        }
+
+        boolean fits(FollowRule rule) {
+            return shape != null
+                    && shape.fits(rule)
+                    && (shape.hasText() || !SEARCH_METHOD.matcher(methodName).find());
+        }
+    }
+
+    private final List<FollowRule> rules;
+    private final Collection<MethodKey> allKeys;
+    private final Map<String, Set<String>> columnsByTable;
+
+    /**
+     * @param allKeys those of all methods that fill the cache
+     * @param columnsByTable all columns of the rules' tables
+     */
+    RuleMatcher(List<FollowRule> rules, Collection<MethodKey> allKeys, Map<String, Set<String>> columnsByTable) {
+        this.columnsByTable = columnsByTable;
+        this.rules = rules;
+        this.allKeys = allKeys;
+    }
+
+    boolean applies(FollowRule rule, MethodKey key) {
+        if (namesOtherColumn(rule, key)) {
+            return false;
+        }
+        if (matchesByName(rule, key)) {
+            return true;
+        }
+        if (!isCandidate(rule, key)) {
+            return false;
+        }
+        return allKeys.stream()
+                .noneMatch(other -> !other.variables().equals(key.variables())
+                        && (other.shape() == null || isCandidate(rule, other) || hasAllColumns(rule, other)));
+    }
+
+    /** Whether a variable, such as {@code orderId}, names another column of the table than the one at its place in the rule. */
+    private boolean namesOtherColumn(FollowRule rule, MethodKey key) {
+        Set<String> columns = columnsByTable.getOrDefault(rule.table(), Set.of());
+        List<String> variables = key.variables();
+        return key.fits(rule)
+                && IntStream.range(0, variables.size())
+                        .filter(i -> !rule.columns().get(i).equals("*"))
+                        .anyMatch(i ->
+                                !namesExactly(variables.get(i), rule.columns().get(i))
+                                        && columns.stream().anyMatch(column -> namesExactly(variables.get(i), column)));
+    }
+
+    private boolean matchesByName(FollowRule rule, MethodKey key) {
+        return key.fits(rule) && unmatchedVariables(rule, key).isEmpty();
+    }
+
+    /** Whether a key may hold the rule's columns, one of them under another name. */
+    private boolean isCandidate(FollowRule rule, MethodKey key) {
+        if (!key.fits(rule) || selectsByOtherColumn(rule, key)) {
+            return false;
+        }
+        List<String> unmatched = unmatchedVariables(rule, key);
+        return unmatched.size() <= 1
+                && unmatched.stream()
+                        .noneMatch(variable ->
+                                OTHER_MEANING.matcher(variable).matches() || namesAnyColumn(variable, rule.table()));
+    }
+
+    private boolean selectsByOtherColumn(FollowRule rule, MethodKey key) {
+        Matcher criterion = CRITERION.matcher(key.methodName());
+        return rule.columns().size() == 1
+                && criterion.find()
+                && !criterion.group(1).matches("(Primary)?Key|Id")
+                && !normalize(rule.columns().get(0)).equals(ABBREVIATIONS.get(criterion.group(1)))
+                && !isNamedLike(criterion.group(1), rule.columns().get(0), rule.table());
+    }
+
+    private List<String> unmatchedVariables(FollowRule rule, MethodKey key) {
+        List<String> variables = key.variables();
+        return IntStream.range(0, variables.size())
+                .filter(i -> !isNamedLike(variables.get(i), rule.columns().get(i), rule.table()))
+                .mapToObj(variables::get)
+                .toList();
+    }
+
+    private boolean hasAllColumns(FollowRule rule, MethodKey key) {
+        return rule.columns().stream()
+                .allMatch(column -> Stream.concat(key.variables().stream(), key.parameterNames().stream())
+                        .anyMatch(name -> isNamedLike(name, column, rule.table())));
+    }
+
+    /** Also accepts a column's last word, such as {@code key} for {@code config_key}, unless that is another column. */
+    private boolean isNamedLike(String variable, String column, String table) {
+        return isNameOfColumn(variable, column, table)
+                || (column.toLowerCase(Locale.ROOT).endsWith("_" + normalize(variable))
+                        && !namesAnyColumn(variable, table));
+    }
+
+    private boolean namesAnyColumn(String variable, String table) {
+        return rules.stream()
+                .filter(rule -> rule.table().equalsIgnoreCase(table))
+                .flatMap(rule -> rule.columns().stream())
+                .anyMatch(column -> isNameOfColumn(variable, column, table));
+    }
+
+    /** For {@code shop_id} it accepts {@code shopId}, {@code shop.id} and {@code shop}; for {@code product.id} also {@code productId}. */
+    private static boolean isNameOfColumn(String variable, String column, String table) {
+        if (column.equals("*")) {
+            return variable.matches("(?i).*(tenant|schema|shard).*");
+        }
+        String name = nameOf(variable);
+        String columnName = normalize(column);
+        return namesExactly(variable, column)
+                || (name.endsWith(columnName)
+                        && normalize(table)
+                                .replaceFirst("ies$", "y")
+                                .contains(name.substring(0, name.length() - columnName.length())));
+    }
+
+    private static boolean namesExactly(String variable, String column) {
+        String name = nameOf(variable);
+        return normalize(column).equals(name) || normalize(column).equals(name + "id");
+    }
+
+    private static String nameOf(String variable) {
+        String path = variable.replaceFirst("\\.id$", "Id"); // an ID says nothing without its owner
+        return normalize(path.substring(path.lastIndexOf('.') + 1));
+    }
+
+    private static String normalize(String name) {
+        return name.replace("_", "").toLowerCase(Locale.ROOT);
+    }
+}

@@ -1,0 +1,53 @@
+package dev.lockstep.spring.internal.database.jdbc;
+
+import dev.lockstep.spring.internal.database.load.PendingLoad;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Method;
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
+import java.sql.Statement;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.support.AopUtils;
+
+/**
+ * A JDBC connection proxy that shows its statements to the thread's verified loads. A statement that is created outside of such a load is
+ * not wrapped.
+ */
+record RecordedConnection(Connection connection, JdbcSource source) implements InvocationHandler {
+
+    /** These affect what later statements read, or whether they can be seen. */
+    private static final Set<String> OTHER_RECORDED_METHODS = Set.of("setCatalog", "setSchema", "unwrap");
+
+    static Connection wrap(Connection connection, JdbcSource source) {
+        return WatchedConnection.proxy(connection, Connection.class, new RecordedConnection(connection, source));
+    }
+
+    /** Lockstep's own queries use the result, since they are not part of a load. */
+    static Connection unwrap(Connection connection) {
+        return Proxy.isProxyClass(connection.getClass())
+                        && Proxy.getInvocationHandler(connection) instanceof RecordedConnection recorded
+                ? recorded.connection
+                : connection;
+    }
+
+    @Override
+    @SuppressWarnings("ReferenceEquality")
+    public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
+        if (method.getName().equals("equals")) {
+            return proxy == arguments[0];
+        }
+        Connection target = connection;
+        if (Statement.class.isAssignableFrom(method.getReturnType())
+                || OTHER_RECORDED_METHODS.contains(method.getName())) {
+            String hiddenReads = source.hiddenReads;
+            for (PendingLoad load : PendingLoad.verifiedLoads()) {
+                if (hiddenReads != null) {
+                    load.markUnobserved(hiddenReads);
+                }
+                target = load.source == source ? load.observe(target) : target;
+            }
+        }
+        return AopUtils.invokeJoinpointUsingReflection(target, method, arguments);
+    }
+}

@@ -1,0 +1,104 @@
+package dev.lockstep.spring.internal.database.jdbc;
+
+import dev.lockstep.spring.internal.database.load.CachedCall;
+import dev.lockstep.spring.internal.database.load.ManualLoad;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
+import java.sql.Statement;
+import java.util.Arrays;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.util.ClassUtils;
+
+/**
+ * A JDBC connection proxy that reports its statements to the thread's pending cache loads, and lets them check which server answered before
+ * it returns to the pool.
+ */
+final class WatchedConnection implements InvocationHandler {
+
+    private static final ClassValue<Class<?>[]> INTERFACES = new ClassValue<>() {
+        @Override
+        protected Class<?>[] computeValue(Class<?> type) {
+            return Arrays.stream(ClassUtils.getAllInterfacesForClass(type))
+                    .filter(candidate -> Modifier.isPublic(candidate.getModifiers()) && !candidate.isSealed())
+                    .toArray(Class<?>[]::new);
+        }
+    };
+
+    /** Before these, a transaction that Lockstep began to pin the load to the primary is ended, so that the application never sees it. */
+    private static final Set<String> TRANSACTION_METHODS =
+            Set.of("getAutoCommit", "setAutoCommit", "setReadOnly", "setTransactionIsolation");
+
+    private final Connection connection;
+    private final JdbcSource source;
+
+    /** Whether its transaction began before it was handed out, and outlasts {@code close()}. */
+    private final boolean enlisted;
+
+    private boolean used;
+
+    private WatchedConnection(Connection connection, JdbcSource source, boolean enlisted) {
+        this.enlisted = enlisted;
+        this.connection = connection;
+        this.source = source;
+    }
+
+    static Connection wrap(Connection connection, JdbcSource source, boolean enlisted) {
+        return proxy(connection, Connection.class, new WatchedConnection(connection, source, enlisted));
+    }
+
+    static <T> T proxy(T target, Class<T> interfaceType, InvocationHandler handler) {
+        Class<?> type = target.getClass();
+        Object watched = Proxy.newProxyInstance(type.getClassLoader(), INTERFACES.get(type), handler);
+        return interfaceType.isInstance(watched) ? interfaceType.cast(watched) : target;
+    }
+
+    @Override
+    @SuppressWarnings("ReferenceEquality")
+    public @Nullable Object invoke(Object proxy, Method method, Object[] arguments) throws Throwable {
+        if (method.getName().equals("equals")) {
+            return proxy == arguments[0];
+        }
+        if (Statement.class.isAssignableFrom(method.getReturnType())) {
+            used = true;
+            reportSql(arguments);
+            CachedCall.forEachLoad(load -> load.onStatement(source, connection, enlisted));
+            if (method.getName().equals("createStatement") && ManualLoad.isPending()) {
+                return wrapStatement((Statement)
+                        Objects.requireNonNull(AopUtils.invokeJoinpointUsingReflection(connection, method, arguments)));
+            }
+        } else if (used && method.getName().equals("close")) {
+            used = false;
+            CachedCall.forEachLoad(load -> load.onConnectionClosing(connection));
+            if (!enlisted) {
+                source.onConnectionReturned(connection);
+            }
+        } else if (TRANSACTION_METHODS.contains(method.getName())) {
+            CachedCall.forEachLoad(load -> load.connections.release(connection));
+        }
+        return AopUtils.invokeJoinpointUsingReflection(connection, method, arguments);
+    }
+
+    /** A plain statement gets its SQL later. */
+    @SuppressWarnings("ReferenceEquality")
+    private static Statement wrapStatement(Statement statement) {
+        return proxy(statement, Statement.class, (proxy, method, arguments) -> {
+            if (method.getName().equals("equals")) {
+                return proxy == arguments[0];
+            }
+            reportSql(arguments);
+            return AopUtils.invokeJoinpointUsingReflection(statement, method, arguments);
+        });
+    }
+
+    private static void reportSql(Object @Nullable [] arguments) {
+        if (arguments != null && arguments[0] instanceof String sql) {
+            ManualLoad.beforeStatement(sql);
+        }
+    }
+}

@@ -1,5 +1,0 @@
-/** Evicts from database caches at the right time: before the commit, after it, or at the end of a call. */
-@NullMarked
-package dev.lockstep.spring.internal.eviction;
-
-import org.jspecify.annotations.NullMarked;

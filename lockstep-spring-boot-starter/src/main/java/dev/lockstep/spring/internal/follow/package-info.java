@@ -1,5 +1,0 @@
-/** Assigns the rules of a followed cache to the methods that fill it. */
-@NullMarked
-package dev.lockstep.spring.internal.follow;
-
-import org.jspecify.annotations.NullMarked;

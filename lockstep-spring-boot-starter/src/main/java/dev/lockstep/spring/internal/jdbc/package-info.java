@@ -1,5 +1,0 @@
-/** Connects database caches to the application's DataSources, connections and transactions. */
-@NullMarked
-package dev.lockstep.spring.internal.jdbc;
-
-import org.jspecify.annotations.NullMarked;

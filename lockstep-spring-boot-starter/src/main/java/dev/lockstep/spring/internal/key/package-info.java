@@ -1,5 +1,0 @@
-/** Spring's cache keys and values in the form that a database cache needs. */
-@NullMarked
-package dev.lockstep.spring.internal.key;
-
-import org.jspecify.annotations.NullMarked;

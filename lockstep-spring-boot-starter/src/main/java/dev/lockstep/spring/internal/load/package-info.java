@@ -1,5 +1,0 @@
-/** Observes the load that follows a miss of a database cache, and decides whether its result may be stored. */
-@NullMarked
-package dev.lockstep.spring.internal.load;
-
-import org.jspecify.annotations.NullMarked;

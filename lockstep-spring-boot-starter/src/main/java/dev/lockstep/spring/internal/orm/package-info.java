@@ -1,5 +1,0 @@
-/** What JPA and MyBatis remember, which a load might return instead of the current rows. */
-@NullMarked
-package dev.lockstep.spring.internal.orm;
-
-import org.jspecify.annotations.NullMarked;
