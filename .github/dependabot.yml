@@ -29,7 +29,7 @@ updates:
         update-types: ["version-update:semver-major"]
       # These bring the Redis and PostgreSQL binaries whose versions the manual and the licence notices name.
       - dependency-name: org.signal:embedded-redis
-      - dependency-name: io.zonky.test:embedded-postgres
+      - dependency-name: io.zonky.test.postgres:*
 
   - package-ecosystem: github-actions
     directories: [/, /.github/actions/*]

@@ -14,14 +14,28 @@
 
   <properties>
     <module.name>dev.lockstep.spring</module.name>
-    <!-- The starter is compiled against this release, and runs on 3.3 and later: an
-         application's own release of Spring Boot takes the place of this one. .ci/parts/spring-tests tests the others. -->
-    <spring-boot.version>3.5.16</spring-boot.version>
-    <!-- What that release brings. -->
-    <lettuce.version>6.6.0.RELEASE</lettuce.version>
-    <netty.version>4.1.135.Final</netty.version>
-    <spring.version>6.2.19</spring.version>
+    <!-- An application's own release of Spring Boot takes the place of this one. .ci/parts/spring-tests tests the others. -->
+    <spring-boot.version>4.2.1</spring-boot.version>
+    <spring-boot.oldest>3.5.16</spring-boot.oldest>
   </properties>
+
+  <dependencyManagement>
+    <dependencies>
+      <dependency>
+        <!-- The parent has another version than Spring Boot, which manages the rest of Jackson. -->
+        <groupId>tools.jackson.core</groupId>
+        <artifactId>jackson-databind</artifactId>
+        <version>3.1.9</version>
+      </dependency>
+      <dependency>
+        <groupId>org.springframework.boot</groupId>
+        <artifactId>spring-boot-dependencies</artifactId>
+        <version>${spring-boot.version}</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+    </dependencies>
+  </dependencyManagement>
 
   <dependencies>
     <!-- Only Lettuce itself may bring Netty's DNS client. Lettuce 6 does not, and would use it for all of an application's clients. -->
@@ -50,23 +64,23 @@
       </exclusions>
     </dependency>
     <dependency>
+      <!-- Only a list of libraries, whose versions come from the BOM. With a newer release here, Gradle would upgrade applications to it. -->
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-data-redis</artifactId>
-      <version>${spring-boot.version}</version>
+      <version>${spring-boot.oldest}</version>
     </dependency>
 
     <!-- What an application may have. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-actuator</artifactId>
-      <version>${spring-boot.version}</version>
+      <artifactId>spring-boot-health</artifactId>
       <optional>true</optional>
     </dependency>
     <dependency>
-      <!-- Where Spring Boot 4 has the types for health. -->
+      <!-- Where Spring Boot 3 has the types for health. -->
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-health</artifactId>
-      <version>4.0.0</version>
+      <artifactId>spring-boot-actuator</artifactId>
+      <version>${spring-boot.oldest}</version>
       <scope>provided</scope>
       <optional>true</optional>
       <exclusions>
@@ -83,14 +97,12 @@
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
-      <artifactId>spring-boot-starter-web</artifactId>
-      <version>${spring-boot.version}</version>
+      <artifactId>spring-boot-starter-webmvc</artifactId>
       <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-webflux</artifactId>
-      <version>${spring-boot.version}</version>
       <optional>true</optional>
     </dependency>
     <dependency>
@@ -109,13 +121,11 @@
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-orm</artifactId>
-      <version>${spring.version}</version>
       <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>org.hibernate.orm</groupId>
       <artifactId>hibernate-core</artifactId>
-      <version>6.6.53.Final</version>
       <optional>true</optional>
     </dependency>
     <dependency>
@@ -126,7 +136,7 @@
     <dependency>
       <groupId>org.mybatis</groupId>
       <artifactId>mybatis-spring</artifactId>
-      <version>3.0.6</version>
+      <version>4.1.0</version>
       <optional>true</optional>
     </dependency>
 
@@ -146,15 +156,7 @@
     <dependency>
       <groupId>org.springframework.data</groupId>
       <artifactId>spring-data-jpa</artifactId>
-      <version>3.5.13</version>
       <scope>test</scope>
-      <exclusions>
-        <exclusion>
-          <!-- Spring Boot has a newer one. -->
-          <groupId>jakarta.annotation</groupId>
-          <artifactId>jakarta.annotation-api</artifactId>
-        </exclusion>
-      </exclusions>
     </dependency>
     <dependency>
       <groupId>com.h2database</groupId>
@@ -212,25 +214,47 @@
     <dependency>
       <groupId>org.apache.commons</groupId>
       <artifactId>commons-pool2</artifactId>
-      <version>2.12.1</version>
       <optional>true</optional>
     </dependency>
     <dependency>
       <groupId>org.springframework.session</groupId>
       <artifactId>spring-session-data-redis</artifactId>
-      <version>3.5.7</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-data-redis</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-cache</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-data-jpa</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-session-data-redis</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <!-- Its serializers exist in Spring Boot 3 and 4. -->
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-test</artifactId>
-      <version>${spring-boot.version}</version>
       <scope>test</scope>
     </dependency>
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-test</artifactId>
-      <version>${spring.version}</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
@@ -243,7 +267,7 @@
           <artifactId>maven-failsafe-plugin</artifactId>
           <configuration>
             <classpathDependencyExcludes>
-              <classpathDependencyExclude>org.springframework.boot:spring-boot-health</classpathDependencyExclude>
+              <classpathDependencyExclude>org.springframework.boot:spring-boot-actuator</classpathDependencyExclude>
             </classpathDependencyExcludes>
             <systemPropertyVariables>
               <!-- Spring Boot cannot set up logging for several applications at the same time. -->
@@ -254,29 +278,6 @@
       </plugins>
     </pluginManagement>
     <plugins>
-      <plugin>
-        <groupId>org.apache.maven.plugins</groupId>
-        <artifactId>maven-enforcer-plugin</artifactId>
-        <executions>
-          <execution>
-            <id>what-builds-it</id>
-            <configuration>
-              <rules>
-                <requireUpperBoundDeps>
-                  <excludes>
-                    <!-- An application's Spring Boot chooses: .ci/parts/frameworks runs the client's tests with these. -->
-                    <exclude>io.lettuce:lettuce-core</exclude>
-                    <exclude>io.netty:netty-common</exclude>
-                    <exclude>io.netty:netty-handler</exclude>
-                    <exclude>io.netty:netty-resolver-dns</exclude>
-                    <exclude>io.netty:netty-transport</exclude>
-                  </excludes>
-                </requireUpperBoundDeps>
-              </rules>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
       <plugin>
         <groupId>org.apache.maven.plugins</groupId>
         <artifactId>maven-compiler-plugin</artifactId>

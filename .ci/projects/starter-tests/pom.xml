@@ -19,7 +19,7 @@
   <dependencyManagement>
     <dependencies>
       <dependency>
-        <!-- The tests need a newer one than Spring Boot 3.3 has. -->
+        <!-- The tests need a newer one than Spring Boot 3.5 has. -->
         <groupId>org.junit</groupId>
         <artifactId>junit-bom</artifactId>
         <version>6.1.3</version>

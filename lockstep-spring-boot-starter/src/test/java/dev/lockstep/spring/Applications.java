@@ -9,9 +9,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.autoconfigure.data.redis.RedisAutoConfiguration;
-import org.springframework.boot.autoconfigure.data.redis.RedisReactiveAutoConfiguration;
 import org.springframework.boot.autoconfigure.ssl.SslAutoConfiguration;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisReactiveAutoConfiguration;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 
 /** Applications as Spring Boot sets them up, connected to local servers. */
@@ -24,8 +24,8 @@ public final class Applications {
         return new ApplicationContextRunner()
                 .withConfiguration(AutoConfigurations.of(
                         SslAutoConfiguration.class,
-                        RedisAutoConfiguration.class,
-                        RedisReactiveAutoConfiguration.class,
+                        DataRedisAutoConfiguration.class,
+                        DataRedisReactiveAutoConfiguration.class,
                         LockstepAutoConfiguration.class,
                         LockstepHealthAutoConfiguration.class,
                         LockstepSessionAutoConfiguration.class));

@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
-import org.springframework.boot.autoconfigure.data.redis.LettuceClientConfigurationBuilderCustomizer;
+import org.springframework.boot.data.redis.autoconfigure.LettuceClientConfigurationBuilderCustomizer;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.data.redis.connection.RedisConfiguration;
@@ -114,6 +114,7 @@ class ClusterAddressIT {
     /** A union across slots goes over Spring's own connection. */
     @ParameterizedTest
     @ValueSource(strings = {"spring.data.redis.host=%s", "spring.data.redis.cluster.nodes=%s:%d"})
+    @SuppressWarnings("deprecation") // Spring Boot 3 has no successor
     void aProviderOfCredentialsServesAllConnections(String property) {
         try (LocalDeployment servers =
                 LocalRedis.cluster().shards(3).replicas(0).password("t0ken").start()) {

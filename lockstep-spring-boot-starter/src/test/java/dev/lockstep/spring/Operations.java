@@ -155,6 +155,7 @@ final class Operations {
         });
     }
 
+    @SuppressWarnings("deprecation") // Spring Boot 3 has no successor
     private static void keys() {
         add("delete, unlink, exist over slots", t -> {
             t.opsForValue().multiSet(Map.of("a", "1", "b", "2", "c", "3", "d", "4"));

@@ -35,9 +35,9 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.springframework.boot.SpringBootVersion;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
-import org.springframework.boot.autoconfigure.data.redis.RedisConnectionDetails;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.MapConfigurationPropertySource;
+import org.springframework.boot.data.redis.autoconfigure.DataRedisConnectionDetails;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
 import org.springframework.boot.test.util.TestPropertyValues;
 import org.springframework.core.env.StandardEnvironment;
@@ -366,7 +366,7 @@ class PropertiesTest {
     void aServiceConnectionCounts() {
         Applications.runner()
                 .withPropertyValues("lockstep.enabled=false", "spring.data.redis.host=10.0.0.1")
-                .withBean(RedisConnectionDetails.class, Container::new)
+                .withBean(DataRedisConnectionDetails.class, Container::new)
                 .run(application -> {
                     Deployment found = FactoryDeployment.of(
                             application.getBean(LettuceConnectionFactory.class), properties(Map.of()));
@@ -376,7 +376,7 @@ class PropertiesTest {
                 });
     }
 
-    private static final class Container implements RedisConnectionDetails {
+    private static final class Container implements DataRedisConnectionDetails {
 
         @Override
         public String getPassword() {

@@ -160,7 +160,7 @@ class WebSessionsIT {
     private URI pod(LocalDeployment servers, String repository, String... more) {
         List<String> all = new ArrayList<>(Applications.properties(servers));
         all.add("lockstep.session.propagation=cookie");
-        all.add("spring.session.redis.repository-type=" + repository);
+        all.add("spring.session.data.redis.repository-type=" + repository);
         all.add("server.port=0");
         all.addAll(List.of(more));
         all.add("spring.main.banner-mode=off");

@@ -33,7 +33,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 import org.springframework.beans.factory.annotation.Autowired;
 import org.springframework.beans.factory.annotation.Value;
-import org.springframework.boot.autoconfigure.domain.EntityScan;
+import org.springframework.boot.persistence.autoconfigure.EntityScan;
 import org.springframework.cache.annotation.Cacheable;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
@@ -96,6 +96,7 @@ class AutoFollowJpaIT {
 
         @Cacheable(cacheNames = "auto", key = KEY)
         @Transactional(readOnly = true)
+        @SuppressWarnings("deprecation") // Spring Boot 3 has no successor
         public boolean byNaturalId(int id) {
             return entities.unwrap(Session.class).bySimpleNaturalId(Item.class).load("c" + id) != null;
         }

@@ -107,7 +107,8 @@ public final class ViewConnections {
         }
     }
 
-    /** The only caller of Lettuce's {@code reactive()}, which its newer releases deprecate. */
+    /** The only caller of Lettuce's {@code reactive()}, which is deprecated, but has no successor in Lettuce 6. */
+    @SuppressWarnings("deprecation")
     public static <K, V> RedisReactiveCommands<K, V> reactive(StatefulRedisConnection<K, V> connection) {
         return connection.reactive();
     }
