@@ -12,7 +12,7 @@
  * Recording the new replication ID replaces the epoch ID, which invalidates all entries of that shard.
  *
  * <p>Start with {@link dev.lockstep.readthrough.CachedDatabase}, which creates each {@link dev.lockstep.readthrough.ReadThrough}. The
- * implementation is in the packages below {@code internal}; to understand it, read {@code internal.protocol} first.
+ * implementation is in the packages below {@code internal}; to understand it, read {@code internal.cache} first.
  */
 @NullMarked
 package dev.lockstep.readthrough;

@@ -1,9 +1,8 @@
 /**
  * Runs Spring Data Redis over Lockstep. An application configured by {@code spring.data.redis.*} only needs to add this dependency.
  *
- * <p>{@code LockstepAutoConfiguration} registers {@code FactoryReplacer}, which replaces each Lettuce factory with a
- * {@code LockstepConnectionFactory}. {@code LockstepProperties} has the settings, and {@code RequestSession} gives a user read-your-writes
- * across requests. Support for {@code @Cacheable} is in {@link dev.lockstep.spring.cache}.
+ * <p>This package is the API. The features are below {@code internal}: {@code connection}, {@code session}, {@code cache} and {@code
+ * database}, with {@code support} for what they share.
  */
 @NullMarked
 package dev.lockstep.spring;

@@ -48,13 +48,7 @@ import java.util.concurrent.ThreadPoolExecutor;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Creates and wires the caches of one database, and owns the components that need closing.
- *
- * <p>A <em>never-older</em> cache is invalidated before each commit. Its readers consult the <em>gate</em>, a database row that records
- * which Redis entries are valid after a failover. A <em>soon-equal</em> cache is invalidated after the commit, and keeps no state in the
- * database.
- */
+/** Creates and wires the caches of one database, and owns the components that need closing. */
 public final class CacheFactory {
 
     /** How long a writer waits for Redis before it continues without it. It then waits as long again for readers to stop using Redis. */
@@ -158,8 +152,7 @@ public final class CacheFactory {
                         : createStaleValues(spec, databaseGate, followed, shards),
                 timeAndRandom,
                 warnings,
-                // After each hit in Redis: reload the value if it expires soon, and fetch it into the near
-                // (in-process) cache.
+                // After each hit in Redis: reload the value if it expires soon, and fetch it into the near cache.
                 (hitKeyspace, key, payload) -> {
                     refreshes.onHit(
                             hitKeyspace, key, PayloadHeader.parse(payload).refreshAtMillis());

@@ -1,6 +1,4 @@
-/**
- * Creates and connects the components of each cache, and closes their threads. Not API.
- */
+/** Creates and connects the components of each cache, and closes their threads. */
 @NullMarked
 package dev.lockstep.readthrough.internal.assembly;
 

@@ -19,9 +19,9 @@ import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.util.ClassUtils;
 
 /**
- * Extends the caches of one Redis cache manager: replaces each by the kind that the properties configure. That is a <em>database
- * cache</em>, kept consistent with a database ({@code lockstep.cache.*}), or an <em>ordinary</em> {@link LockstepCache}, which tolerates
- * outages and may have an in-process near cache ({@code lockstep.near-cache.*}).
+ * Extends the caches of one Redis cache manager: replaces each by the kind that the properties configure. That is a database cache ({@code
+ * lockstep.cache.*}), or an <em>ordinary</em> {@link LockstepCache}, which tolerates outages and may have an in-process near cache ({@code
+ * lockstep.near-cache.*}).
  */
 final class CacheExtender {
 

@@ -55,7 +55,7 @@ final class CacheFeatures implements AutoCloseable {
 
     final LockstepCacheProperties properties;
     final CacheNames nearNames;
-    /** The names and patterns of database caches, which are kept consistent with a database. */
+    /** The names and patterns of database caches. */
     final CacheNames databaseNames;
 
     private final @Nullable DatabaseCacheFactory databaseCaches;

@@ -15,8 +15,8 @@ import org.springframework.core.env.Environment;
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * Describes near (in-process) caches and ignored cache properties for the configuration report. Fails startup if a database cache (one kept
- * consistent with a database) is configured but would not be used.
+ * Describes near caches and ignored cache properties for the configuration report. Fails startup if a database cache is configured but
+ * would not be used.
  */
 final class CacheReport implements EffectiveSettings, SmartInitializingSingleton {
 

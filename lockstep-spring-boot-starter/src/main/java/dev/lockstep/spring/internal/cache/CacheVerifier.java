@@ -20,8 +20,8 @@ import org.springframework.core.env.Environment;
 import org.springframework.data.redis.cache.RedisCache;
 
 /**
- * Finds cache properties that have no effect. It resolves each cache that an annotation names, and checks that it was <em>extended</em>:
- * replaced by the configured near (in-process) cache or database cache (one kept consistent with a database).
+ * Finds cache properties that have no effect. It resolves each cache that an annotation names, and checks that it was extended as
+ * configured.
  *
  * <p>A <em>limitation</em> records that a property has no effect on some cache; a <em>caveat</em>, that it may do less than expected.
  */

@@ -13,8 +13,7 @@ import org.springframework.cache.transaction.TransactionAwareCacheDecorator;
 import org.springframework.data.redis.cache.RedisCache;
 
 /**
- * Replaces the internal cache map of an application's own cache manager, and <em>extends</em> each cache (substitutes Lockstep's
- * implementation) on its first lookup.
+ * Replaces the internal cache map of an application's own cache manager, and extends each cache on its first lookup.
  *
  * <p>A proxy around the manager would miss calls from within it, and could not subclass a final class. This way the manager keeps its
  * identity, and its overrides of {@code getCache}, {@code createRedisCache} and {@code decorateCache} run around the extended caches.
@@ -129,8 +128,8 @@ final class ExtendingCacheMap extends ConcurrentHashMap<String, Cache> {
     private Cache extendAndDecorate(Cache cache) {
         boolean isTransactionAware = parts.manager().isTransactionAware();
         Cache extended = cache instanceof RedisCache redis ? extender.extend(redis, isTransactionAware) : cache;
-        // A RedisCacheAdapter wraps a cache that is kept consistent with a database. It needs its evictions before the
-        // commit, so it must not be made transaction-aware.
+        // A RedisCacheAdapter wraps a database cache. It needs its evictions before the commit, so it must not be made
+        // transaction-aware.
         parts.manager().setTransactionAware(isTransactionAware && !(extended instanceof RedisCacheAdapter));
         try {
             return extendTarget(parts.decorate(extended)); // a decorator may have built another RedisCache

@@ -18,7 +18,7 @@ import org.springframework.util.ReflectionUtils;
 
 /**
  * The replacement for Spring Boot's cache manager. Its {@link CacheExtender} replaces each of Spring's caches by an outage-tolerant cache,
- * or by a <em>database cache</em>, which is kept consistent with a database. It also returns the caches of {@link NamedCaches} beans.
+ * or by a database cache. It also returns the caches of {@link NamedCaches} beans.
  */
 final class LockstepCaches extends RedisCacheManager {
 

@@ -7,10 +7,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.cache.Cache;
 import org.springframework.data.redis.cache.RedisCache;
 
-/**
- * Presents a database cache (a Spring cache that is kept consistent with a database) as a {@link RedisCache}, since managers and
- * applications cast to that type.
- */
+/** Presents a database cache as a {@link RedisCache}, since managers and applications cast to that type. */
 final class RedisCacheAdapter extends RedisCache {
 
     private final Cache target;

@@ -1,10 +1,12 @@
 /**
- * Spring Cache on Redis, with optional in-process near caches and tolerance of outages.
+ * Spring Cache on Redis. This package finds the Redis cache managers, and <em>extends</em> them: it replaces each of their caches by one of
+ * Lockstep's.
  *
- * <p>{@code CacheManagerPostProcessor} gives each Redis cache manager a {@code CacheExtender}, which replaces the caches that the manager
- * creates. Caches that are kept consistent with a database are in {@link dev.lockstep.spring.database}. Any other is a
- * {@code LockstepCache}: it checks its near cache and then Redis, unless {@code OutageTracker} knows that the shard is unreachable. On a
- * miss Spring runs the method and puts the result. With {@code sync = true}, {@code SharedLoads} lets only one caller run it.
+ * <ul>
+ *   <li>An <em>ordinary cache</em> stores the same bytes as Spring's, and survives outages of Redis. It may have a <em>near cache</em>,
+ *       which keeps values in the JVM. See {@code ordinary}.
+ *   <li>A <em>database cache</em> is kept consistent with a database. See the feature {@code database}.
+ * </ul>
  */
 @NullMarked
 package dev.lockstep.spring.internal.cache;

@@ -1,4 +1,4 @@
-/** Spring Data connections whose commands go through Lockstep. */
+/** Spring Data connections whose commands go through Lockstep: blocking, reactive, transactions and Pub/Sub. */
 @NullMarked
 package dev.lockstep.spring.internal.connection;
 

@@ -17,10 +17,9 @@ import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
 
 /**
- * Derives the {@link CacheSpec} of a database cache (one kept consistent with a database) from the settings of Spring's cache of that name.
+ * Derives the {@link CacheSpec} of a database cache from the settings of Spring's cache of that name.
  *
- * <p>At the level never-older, keys are invalidated before the commit; at soon-equal, after it. Prepare is a migration step that
- * invalidates like never-older but serves no reads, and so has no near (in-process) cache.
+ * <p>Prepare is a migration step that invalidates like never-older but serves no reads, and so has no near cache.
  */
 final class CacheSpecs {
 

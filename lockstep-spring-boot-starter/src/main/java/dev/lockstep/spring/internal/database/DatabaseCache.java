@@ -39,11 +39,10 @@ import org.springframework.util.function.SingletonSupplier;
  * A Spring {@code Cache} that is kept consistent with a database. It adapts Spring's separate get, put and evict calls to a
  * {@code ReadThrough}, the underlying cache in Redis.
  *
- * <p>A miss <em>claims</em> the key (reserves the exclusive right to fill it), and starts a {@code PendingLoad}, which observes the
- * thread's JDBC connections. The following put stores the value only if it is committed data from the database's primary, and no writer has
- * changed the key meanwhile. Any other put, such as a {@code @CachePut}, becomes an eviction in the current transaction, so other callers
- * never see uncommitted values. The thread-local {@code CachedCall} of the annotated method links a put to its miss; it is "read-only"
- * unless the method has {@code @CachePut}.
+ * <p>A miss claims the key, and starts a {@code PendingLoad}, which observes the thread's JDBC connections. The following put stores the
+ * value only if it is committed data from the database's primary, and no writer has changed the key meanwhile. Any other put, such as a
+ * {@code @CachePut}, becomes an eviction in the current transaction, so other callers never see uncommitted values. The thread-local {@code
+ * CachedCall} of the annotated method links a put to its miss; it is "read-only" unless the method has {@code @CachePut}.
  *
  * <p>There are three consistency levels:
  *

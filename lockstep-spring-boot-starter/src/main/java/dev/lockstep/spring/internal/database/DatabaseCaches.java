@@ -52,10 +52,10 @@ import org.springframework.util.function.SingletonSupplier;
 
 /**
  * Creates, opens and describes an application's database caches: the Spring caches that {@code lockstep.cache.NAME.database} keeps
- * consistent with a database. The caches that one configured name or pattern covers form a <em>group</em>.
+ * consistent with a database.
  *
- * <p>At the level never-older, keys are invalidated before the commit; at soon-equal, after it. Prepare is a migration step in which
- * Spring's ordinary cache still serves reads. A cache that <em>follows</em> tables is also invalidated from the database's change log.
+ * <p>Prepare is a migration step in which Spring's ordinary cache still serves reads. A cache that <em>follows</em> tables is also
+ * invalidated from the database's change log.
  */
 @Order(0) // a cache's level comes first in its description
 public final class DatabaseCaches

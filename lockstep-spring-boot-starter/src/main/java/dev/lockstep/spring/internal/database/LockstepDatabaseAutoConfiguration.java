@@ -43,7 +43,7 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.interceptor.TransactionAttributeSource;
 
-/** Auto-configuration for Spring caches that are kept consistent with a database, enabled by {@code lockstep.cache.NAME.database}. */
+/** Auto-configuration for database caches, enabled by {@code lockstep.cache.NAME.database}. */
 @AutoConfiguration(after = LockstepAutoConfiguration.class)
 @ConditionalOnProperty(name = "lockstep.enabled", havingValue = "true", matchIfMissing = true)
 @Conditional(LockstepDatabaseAutoConfiguration.OnDatabaseCacheCondition.class)

@@ -1,5 +1,6 @@
 /**
- * Spring caches that are kept consistent with a database. At the level never-older, no reader gets a value older than the last commit.
+ * Spring caches that are kept consistent with a database. They adapt {@code lockstep-readthrough}, whose package
+ * {@code internal.cache} defines its terms. A <em>group</em> is the set of caches that one configured name or pattern covers.
  *
  * <ol>
  *   <li>{@code CacheAdvisorPostProcessor} wraps a {@code @Cacheable} method, and begins a {@code CachedCall} for the thread.

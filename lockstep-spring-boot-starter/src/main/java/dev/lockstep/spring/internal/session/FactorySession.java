@@ -12,8 +12,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The read-your-writes session of one HTTP request on one connection factory. It continues from the request's session token, which has one
- * <em>part</em> per Redis deployment, with the replication positions that the user has seen there.
+ * The read-your-writes session of one HTTP request on one connection factory. It continues from the request's session token.
  *
  * <p>Guarded by its {@link RequestSession}, except for {@link #currentPart}.
  */

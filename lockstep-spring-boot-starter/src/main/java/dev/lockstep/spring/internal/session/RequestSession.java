@@ -22,8 +22,7 @@ import reactor.core.publisher.Mono;
 /**
  * The read-your-writes session of one HTTP request, across all connection factories.
  *
- * <p>The request brings a <em>token</em> with one <em>part</em> per Redis deployment: the replication positions that its user has seen
- * there. Reads use only servers that have reached them. After a write, the response carries an updated token.
+ * <p>Reads use only servers that have reached the positions in the request's token. After a write, the response carries an updated token.
  *
  * <p>Costs nothing until the request calls Redis. Thread-safe.
  */

@@ -8,8 +8,7 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
 /**
- * Assigns the parts of a session token to an application's connection factories. A part holds the replication positions that a user has
- * seen in one Redis deployment.
+ * Assigns the parts of a session token to an application's connection factories.
  *
  * @param main the matcher of the only or primary factory; null if there is none that uses Lockstep
  * @param others the matchers of the other factories

@@ -13,10 +13,7 @@ import java.util.Map;
 import java.util.Objects;
 import org.springframework.util.DigestUtils;
 
-/**
- * Recognizes which parts of a session token belong to the Redis deployment of one connection factory. A part holds a deployment ID, and the
- * replication positions that a user has seen there.
- */
+/** Recognizes which parts of a session token belong to the Redis deployment of one connection factory. */
 public final class TokenPartMatcher {
     /* The deployment ID is a hash of the mode and primary name, followed by a hash of the configured addresses. Addresses distinguish
      * deployments and survive failovers, whereas bean names differ between services, and most Sentinel groups are called mymaster. If

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param mayBypass whether keys for which the cache is slower than the database may bypass it
  * @param replicas whether loads may run on a database replica; null if not set
  * @param followSpec null unless the cache is invalidated from the database's change log
- * @param near null without a near (in-process) cache
+ * @param near null without a near cache
  */
 public record CacheConfig<V>(
         ValueCodec<V> codec,

@@ -1,6 +1,4 @@
-/**
- * What the components of a cache share: its settings, clocks, random values, and warnings that are logged once. Not API.
- */
+/** What the components of a cache share: its settings, clocks, random values, and warnings that are logged once. */
 @NullMarked
 package dev.lockstep.readthrough.internal.cache.config;
 

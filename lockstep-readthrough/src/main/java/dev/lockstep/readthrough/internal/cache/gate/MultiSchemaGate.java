@@ -51,7 +51,7 @@ public final class MultiSchemaGate implements Gate {
      */
     private record SchemaList(@Nullable Set<String> otherSchemas, long queriedAtNanos, long registeredAtNanos) {}
 
-    /** Checks the locks in this process's own schema, and polls the gate: the database row that records which Redis entries are valid. */
+    /** Checks the locks in this process's own schema, and polls the gate. */
     private final DatabaseGate delegate;
 
     private final Keyspace keyspace;

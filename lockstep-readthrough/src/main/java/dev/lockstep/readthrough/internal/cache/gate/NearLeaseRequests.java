@@ -10,7 +10,7 @@ import java.util.function.Supplier;
 
 /**
  * The near-cache leases that this process needs. A lease is how long writers must wait for in-process caches to drop a deleted key. Leases
- * are stored in the gate, a database row shared by all processes; the methods return the state to write there.
+ * are stored in the gate; the methods return the state to write there.
  *
  * <p>A process that creates a cache writes the lease that it needs, even if that is 0. A process that needs a longer one restores it. On
  * close a process removes its own leases. So a lease stays while any process needs it or, if its process was killed, until the cache is

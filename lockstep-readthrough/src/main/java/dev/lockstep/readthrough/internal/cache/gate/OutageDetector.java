@@ -55,7 +55,7 @@ public final class OutageDetector implements AutoCloseable {
         this.snapshots = snapshots;
         this.isReachable = isReachable;
         this.nanoClock = nanoClock;
-        var unused = timer.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
+        timer.scheduleWithFixedDelay(this::tick, TICK_MILLIS, TICK_MILLIS, TimeUnit.MILLISECONDS);
     }
 
     /** The listener gets the last snapshot many times a second while a poll is overdue. It must neither block nor throw. */

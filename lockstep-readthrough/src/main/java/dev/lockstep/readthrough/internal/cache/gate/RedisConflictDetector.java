@@ -12,8 +12,8 @@ import java.util.Set;
 /**
  * Detects that two Redis deployments cache one database, so that neither sees the deletions of the other's writers.
  *
- * <p>Each process records its Redis's replication IDs in the gate, a shared database row, with a new epoch ID for each change. The symptom
- * is that this process must write the same replication ID repeatedly, because another keeps overwriting it.
+ * <p>Each process records its Redis's replication IDs in the gate with a new epoch ID for each change. The symptom is that this process
+ * must write the same replication ID repeatedly, because another keeps overwriting it.
  */
 final class RedisConflictDetector {
 

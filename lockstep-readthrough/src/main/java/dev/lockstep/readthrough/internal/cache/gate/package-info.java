@@ -1,7 +1,4 @@
-/**
- * Polls and updates the gate: the database row that records which replication history of Redis holds valid entries.
- * Updating it after a Redis failover invalidates the older entries. Not API.
- */
+/** Polls and updates the gate, notices outages of the database, and checks the locks of writers. */
 @NullMarked
 package dev.lockstep.readthrough.internal.cache.gate;
 

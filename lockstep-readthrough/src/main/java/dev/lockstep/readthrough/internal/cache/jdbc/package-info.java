@@ -1,6 +1,4 @@
-/**
- * JDBC access: SQL dialects, error codes, isolation levels, locks, and Lockstep's own tables and connection. Not API.
- */
+/** JDBC access: SQL dialects, error codes, isolation levels, locks, and Lockstep's own tables and connection. */
 @NullMarked
 package dev.lockstep.readthrough.internal.cache.jdbc;
 

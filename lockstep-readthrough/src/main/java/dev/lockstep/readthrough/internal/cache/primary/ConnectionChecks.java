@@ -16,9 +16,8 @@ import org.jspecify.annotations.Nullable;
  * Decides whether a value read on an application connection may be cached. The value must be committed, and must have been read after the
  * cache lookup checked for concurrent writers. If that is uncertain, it is not cached.
  *
- * <p><em>Never-older</em> caches, which must not return a value older than the last commit, poll the <em>gate</em>, a row in
- * {@code lockstep_gate}. The server that returns this row is taken as the primary. <em>Soon-equal</em> (eventually consistent) caches have
- * no gate, so for them any writable server counts as a primary.
+ * <p>Never-older caches poll the gate. The server that returns this row is taken as the primary. Soon-equal caches have no gate, so for
+ * them any writable server counts as a primary.
  */
 public final class ConnectionChecks {
 

@@ -20,9 +20,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks the database primary for never-older caches, which must not return a value older than the last commit. The primary is the server
- * on which the cache's dedicated connection reads the <em>gate</em>, the versioned row in {@code lockstep_gate}. The row carries the
- * <em>tag</em> (a hash of identity and start time) of the server on which it was written.
+ * Tracks the database primary for never-older caches. The primary is the server on which the cache's dedicated connection reads the gate.
+ * The row carries the <em>tag</em> (a hash of identity and start time) of the server on which it was written.
  *
  * <p>After a switchover from server A to its <em>successor</em> B, that connection may still lead to A, which may still accept writes.
  * There are two signs of this: A's row has B's tag, so it arrived by replication; or B has written a version at least as high as A's. The

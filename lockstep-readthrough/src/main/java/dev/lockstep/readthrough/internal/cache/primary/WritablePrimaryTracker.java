@@ -8,8 +8,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks the database primary for soon-equal (eventually consistent) caches. They keep no state in the database, so any server that accepts
- * writes counts as a primary. A Galera cluster has several primaries.
+ * Tracks the database primary for soon-equal caches. They keep no state in the database, so any server that accepts writes counts as a
+ * primary. A Galera cluster has several primaries.
  */
 public final class WritablePrimaryTracker extends PrimaryTracker {
 

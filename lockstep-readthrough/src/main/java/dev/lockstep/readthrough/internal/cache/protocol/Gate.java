@@ -3,12 +3,7 @@ package dev.lockstep.readthrough.internal.cache.protocol;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The database state that a cache reader consults before it trusts Redis, and before it caches a loaded value.
- *
- * <p>The gate itself is a row that records the replication IDs of the Redis primaries, so that entries from before a failover can be
- * rejected. In addition, writers hold database locks on the keys that they are changing.
- */
+/** The database state that a cache reader consults before it trusts Redis, and before it caches a loaded value. */
 public interface Gate {
 
     /**
@@ -22,8 +17,8 @@ public interface Gate {
     BitSet findFreeLocks(BitSet lockIds);
 
     /**
-     * Whether all writers delay their commits long enough for a near (in-process) cache that may serve a deleted key for
-     * {@code leaseNanos}. {@code leaseId} identifies the cache.
+     * Whether all writers delay their commits long enough for a near cache that may serve a deleted key for {@code leaseNanos}. {@code
+     * leaseId} identifies the cache.
      */
     boolean allowsNearHits(int leaseId, long leaseNanos);
 

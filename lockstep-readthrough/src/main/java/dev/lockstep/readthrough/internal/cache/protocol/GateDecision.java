@@ -10,10 +10,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * Pure functions that compute the next state of the gate from the Redis shards that this process observes.
  *
- * <p>The <em>gate</em> is a database row. For each slot range it holds the replication ID of the Redis primary that readers may trust, and
- * a random <em>epoch ID</em> that cached entries must carry. An empty replication ID means that the range is <em>closed</em>: readers
- * bypass Redis.
- *
  * <p>Every change assigns a new epoch ID, so no decision can expose a stale value. But each change also empties the cache for its slots. So
  * a different replication ID is recorded
  *

@@ -9,8 +9,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The format and TTL of a cache's generation tokens. A token is a random ID in Redis; cached values are valid only while they carry the
- * current one.
+ * The format and TTL of a cache's generation tokens.
  *
  * <p>In a cache that follows the database's change log, the TTL bounds staleness: each value reflects all commits that were visible
  * {@code ttlMillis} before its token expires. Such a token begins with {@code L<TTL in base 36>}, then {@code R} if a reader created it, or

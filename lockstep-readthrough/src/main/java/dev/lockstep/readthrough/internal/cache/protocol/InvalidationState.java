@@ -10,9 +10,8 @@ import org.jspecify.annotations.Nullable;
  * {@code Invalidator} does the I/O. Nothing remains to do after a commit, a rollback or a crash at any point: the database releases the
  * locks.
  *
- * <p>A reader caches a value only if it first set a <em>claim</em> (a placeholder) at the key, and then found the key's lock free. It
- * trusts only entries that match their slot's replication ID and epoch ID in the <em>gate</em>, a database row. So with the lock held, a
- * slot is done as soon as
+ * <p>A reader caches a value only if it first set a claim at the key, and then found the key's lock free. It trusts only entries that match
+ * their slot's replication ID and epoch ID in the gate. So with the lock held, a slot is done as soon as
  *
  * <ul>
  *   <li>its entries were deleted under the gate's replication ID. A later fill needs a later claim, whose reader finds the lock held;

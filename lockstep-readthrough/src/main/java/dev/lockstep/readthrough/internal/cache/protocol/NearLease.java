@@ -3,11 +3,11 @@ package dev.lockstep.readthrough.internal.cache.protocol;
 import java.time.Duration;
 
 /**
- * How long the near (in-process) caches of one cache may still serve a key after its deletion in Redis. A writer waits this long between
- * the deletion and its commit.
+ * How long the near caches of one cache may still serve a key after its deletion in Redis. A writer waits this long between the deletion
+ * and its commit.
  *
- * <p>Processes may have different settings, so the lease is stored in the gate, a database row that all of them poll. A process may see a
- * change up to one <em>validity period</em> ({@link GateSnapshot#VALIDITY_NANOS}) late. So after a process first sees a new revision:
+ * <p>Processes may have different settings, so the lease is stored in the gate. A process may see a change up to one <em>validity
+ * period</em> ({@link GateSnapshot#VALIDITY_NANOS}) late. So after a process first sees a new revision:
  *
  * <ul>
  *   <li>Its near cache serves nothing for one validity period plus the lease. By then, the deletions of writers that did not know the

@@ -5,9 +5,9 @@ import java.util.BitSet;
 import java.util.List;
 
 /**
- * The no-op {@link Gate} of {@link Agreement#SOON_EQUAL} (eventually consistent) caches. A real gate queries the database to reject Redis
- * entries from before a failover, and to detect concurrent writers by their locks. This one trusts every Redis primary and reports all
- * locks as free, so it needs nothing in the database.
+ * The no-op {@link Gate} of {@link Agreement#SOON_EQUAL} caches. A real gate queries the database to reject Redis entries from before a
+ * failover, and to detect concurrent writers by their locks. This one trusts every Redis primary and reports all locks as free, so it needs
+ * nothing in the database.
  */
 public enum OpenGate implements Gate {
     INSTANCE;

@@ -9,18 +9,17 @@ import org.jspecify.annotations.Nullable;
  * The immutable state machine of one cache read. {@link #nextStep} says what to do, and the {@code after...} methods take the result.
  * {@code ReadExecutor} does the I/O.
  *
- * <p><b>Why a slow load cannot store a stale value.</b> A reader (1) sets a <em>claim</em>, a unique placeholder, at the key, (2) checks
- * that no writer holds the key's database lock, (3) loads, and (4) replaces its claim with the value by compare-and-set. A writer takes the
- * lock, then deletes the key, and holds the lock until its commit is visible. Suppose the load missed that commit. If the writer locked
- * before (2), the reader found the lock held and stores nothing. If it locked later, its deletion follows the claim: it either removes the
- * claim, so that (4) fails, or removes the value before the commit.
+ * <p><b>Why a slow load cannot store a stale value.</b> A reader (1) sets a claim at the key, (2) checks that no writer holds the key's
+ * database lock, (3) loads, and (4) replaces its claim with the value by compare-and-set. A writer takes the lock, then deletes the key,
+ * and holds the lock until its commit is visible. Suppose the load missed that commit. If the writer locked before (2), the reader found
+ * the lock held and stores nothing. If it locked later, its deletion follows the claim: it either removes the claim, so that (4) fails, or
+ * removes the value before the commit.
  *
- * <p>The same holds for the <em>generation token</em>, a random ID at a separate key that each value must carry, and that a writer deletes
- * to clear the cache.
+ * <p>The same holds for the generation token, which a writer deletes to clear the cache.
  *
- * <p><b>Redis failovers.</b> A promoted replica may still have a deleted value or claim. So a database row, the <em>gate</em>, holds each
- * slot's replication ID and a random <em>epoch ID</em> that all entries carry. A reply with another replication ID leads to an uncached
- * load. The gate records the new replication ID only with a new epoch ID, which invalidates all earlier entries.
+ * <p><b>Redis failovers.</b> A promoted replica may still have a deleted value or claim. A reply with another replication ID than the
+ * gate's leads to an uncached load. The gate records the new replication ID only with a new epoch ID, which invalidates all earlier
+ * entries.
  *
  * <p><b>Refreshes</b> set no claim, since others still read the value. The reader writes its ID into the value, loads, and replaces only a
  * value with that ID. It need not check the locks: no valid value exists while a writer that has deleted the key is running, and a later

@@ -31,8 +31,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Concurrent loads of a key are coalesced within this process. A caller shares only a load that began after its own read, since an
  * earlier load may have missed a commit. The result must also be cacheable. In a never-older (strongly consistent) cache, only the
- * primary's results are cacheable. A soon-equal (eventually consistent) cache that accepts replicas also shares and caches their results,
- * which may be stale.
+ * primary's results are cacheable. A soon-equal cache that accepts replicas also shares and caches their results, which may be stale.
  */
 public final class LoadExecutor<K, V> {
 

@@ -135,7 +135,7 @@ public final class NearValues<K, V> implements AutoCloseable {
         if (tracked == null) {
             return EntryReply.UNAVAILABLE;
         }
-        // Soon-equal (eventually consistent) caches do not check the replication ID.
+        // Soon-equal caches do not check the replication ID.
         String replicationId =
                 spec.agreement() == Agreement.SOON_EQUAL ? OpenGate.ANY_REPLICATION_ID : tracked.replicationId();
         if (replicationId == null) {

@@ -17,8 +17,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Fetches the generation tokens of a {@link Namespace}'s parents. A token is a random ID in Redis that is deleted to clear its namespace.
- * Each value stores its parents' tokens in its fingerprint, so clearing a parent invalidates it.
+ * Fetches the generation tokens of a {@link Namespace}'s parents. Each value stores its parents' tokens in its fingerprint, so clearing a
+ * parent invalidates it.
  *
  * <p>A reader gets the tokens first, then checks that no writer holds the parents' database locks, and then loads. So a concurrent clear
  * either is noticed by its lock, or deletes the token afterwards.

@@ -35,13 +35,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * Performs the I/O of cache reads, as directed by each key's state machine. The keys of one call share a pipeline, lock check and load.
  *
- * <p>On a miss, a read sets a <em>claim</em> (a unique placeholder) at the key, checks that no writer holds the key's database lock, loads,
- * and replaces the claim by compare-and-set. Writers lock, delete the key, and then commit. So a load that races with a writer finds the
- * lock held or loses its claim, and leaves no stale value.
- *
- * <p>A hit must match the <em>gate</em> (a database row whose epoch changes with each Redis failover), the <em>generation token</em> (a
- * Redis value that is deleted to clear a namespace), and the <em>fingerprint</em> (a hash that tells same-named keys apart).
- *
  * <p>To give up on Redis, a read passes {@code UNAVAILABLE} replies to its state, which leads to an uncached load.
  */
 public final class ReadExecutor<K, V> {

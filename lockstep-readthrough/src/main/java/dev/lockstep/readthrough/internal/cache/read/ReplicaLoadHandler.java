@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Decides whether a cache load that reaches a database replica fails, is returned uncached, or is cached; see {@link CacheSpec#replicas}.
  *
- * <p>A never-older (strongly consistent) cache fails the load, or returns the value uncached if replicas are allowed. A soon-equal
- * (eventually consistent) cache returns the value, and caches it if replicas are allowed.
+ * <p>A never-older cache fails the load, or returns the value uncached if replicas are allowed. A soon-equal cache
+ * returns the value, and caches it if replicas are allowed.
  *
  * <p>If the user has not chosen, a soon-equal cache whose DataSource has never led to a primary enters <em>replica mode</em>: it assumes
  * that replicas are intended, and caches their values. But the process may have started during a switchover. So it searches for a primary a

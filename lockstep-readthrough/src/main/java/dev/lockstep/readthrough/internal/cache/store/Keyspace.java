@@ -19,9 +19,8 @@ import org.jspecify.annotations.Nullable;
  * Builds the Redis keys of one {@link Namespace} of a cache. Values are at {@code PREFIX:KEY}. Cheap to create, so no process keeps
  * state per namespace.
  *
- * <p>A value is valid only while it carries the namespace's current <em>generation token</em>, a random ID stored at a generation key. So a
- * writer clears the namespace by deleting its generation keys. There are several, to spread reads over the shards of a cluster; they share
- * one database lock.
+ * <p>A value is valid only while it carries the namespace's current generation token. So a writer clears the namespace by deleting its
+ * generation keys. There are several, to spread reads over the shards of a cluster; they share one database lock.
  */
 public final class Keyspace {
 

@@ -12,9 +12,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A short-lived in-process cache of generation tokens, the random IDs in Redis that a namespace's values must carry to be valid. It saves
- * most reads from fetching the token, which may be on another shard than the value. Readers also share a fetch that is still in flight,
- * since a busy or distant Redis may take most of the cache's lifetime to answer.
+ * A short-lived in-process cache of generation tokens. It saves most reads from fetching the token, which may be on another shard than the
+ * value. Readers also share a fetch that is still in flight, since a busy or distant Redis may take most of the cache's lifetime to answer.
  *
  * <p>A writer that clears a namespace waits for {@link #TTL_NANOS} between deleting its tokens and committing. So once the commit is
  * visible, no process still uses an old token.

@@ -29,8 +29,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The Redis commands for a cache's entries. An entry is a value, a claim (the placeholder of a reader that is loading the value), or a
- * generation token (a random ID that values must carry, and that is deleted to clear them all).
+ * The Redis commands for a cache's entries. An entry is a value, a claim, or a generation token.
  *
  * <p>Each result includes the replication ID of the server that ran the command, so that callers can detect failovers. A command that
  * fails, or whose slot is migrating, yields {@code EntryReply.UNAVAILABLE}.
@@ -93,8 +92,7 @@ public final class RedisEntries {
      * Creates the commands for one cache.
      *
      * @param description for log messages, such as "the cache prices"
-     * @param ignoreReplicationId whether all replies get the same constant ID, for soon-equal (eventually consistent) caches, which do not
-     *     check for failovers
+     * @param ignoreReplicationId whether all replies get the same constant ID, for soon-equal caches, which do not check for failovers
      */
     public RedisEntries(String description, View<?, ?> view, boolean ignoreReplicationId) {
         this.description = description;

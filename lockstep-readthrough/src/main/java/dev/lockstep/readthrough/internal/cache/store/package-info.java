@@ -1,6 +1,4 @@
-/**
- * The Redis keys of a cache, and the commands and scripts that read, replace and delete them. Not API.
- */
+/** The Redis keys of a cache, and the commands and scripts that read, replace and delete them. */
 @NullMarked
 package dev.lockstep.readthrough.internal.cache.store;
 

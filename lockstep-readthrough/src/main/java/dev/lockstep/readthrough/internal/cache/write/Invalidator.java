@@ -31,11 +31,10 @@ import org.slf4j.LoggerFactory;
  * <ol>
  *   <li>Take the keys' database locks, which stop readers from caching them until the transaction ends.
  *   <li>Delete the keys in Redis. This also removes the placeholders of loads in progress, so that these store nothing. A deletion counts
- *       only if the server's replication ID matches the <em>gate</em>, the database row that tells readers which Redis primaries to trust.
- *       Otherwise it is retried.
+ *       only if the server's replication ID matches the gate. Otherwise it is retried.
  *   <li>After the timeout, close the slots in the gate instead, so that readers bypass Redis.
  *   <li>Wait until what other processes hold in memory has expired: older snapshots of the gate, the generation tokens of a cleared
- *       namespace, and near-cache entries, which may outlive a deletion by their <em>lease</em>.
+ *       namespace, and near-cache entries, which may outlive a deletion by their lease.
  * </ol>
  */
 public final class Invalidator {

@@ -1,7 +1,4 @@
-/**
- * The write path: before a transaction commits, takes the database locks of the changed keys and deletes those keys in
- * Redis. Not API.
- */
+/** The write path: before a transaction commits, takes the database locks of the changed keys and deletes those keys in Redis. */
 @NullMarked
 package dev.lockstep.readthrough.internal.cache.write;
 

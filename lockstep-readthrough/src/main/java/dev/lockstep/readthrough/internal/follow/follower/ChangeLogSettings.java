@@ -20,10 +20,7 @@ import java.util.function.Supplier;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The settings for reading a database's change log (WAL or binlog). URL and credentials default to those of the application's DataSource.
- * Thread-safe.
- */
+/** The settings for reading a database's change log. URL and credentials default to those of the application's DataSource. Thread-safe. */
 public final class ChangeLogSettings {
 
     private record LoginOverride(

@@ -35,10 +35,10 @@ import org.jspecify.annotations.Nullable;
  * Reads the database's change log and deletes the cache keys of changed rows. An instance serves one connection to the log, on its own
  * thread.
  *
- * <p>Cached values are valid only while their <em>generation token</em> exists in Redis, and its TTL is just below the cache's staleness
- * bound. The follower extends it only as far as it has provably missed no change. Ten times per TTL it sends a <em>heartbeat</em>: it reads
- * the time from Redis, and only then commits a unique number. When that comes back through the log, all commits from before that time have
- * been processed.
+ * <p>Cached values are valid only while their generation token exists in Redis, and its TTL is just below the cache's staleness bound. The
+ * follower extends it only as far as it has provably missed no change. Ten times per TTL it sends a <em>heartbeat</em>: it reads the time
+ * from Redis, and only then commits a unique number. When that comes back through the log, all commits from before that time have been
+ * processed.
  *
  * <p>So any number of followers may run at once, and any may stop at any point: a token that nobody extends expires, which invalidates its
  * values.
@@ -68,9 +68,8 @@ final class Follower {
     private static final long MIN_HEARTBEAT_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(10);
 
     /**
-     * The Redis key of a generation token, with the epoch ID of its slot. The gate (a database row that records each Redis primary's
-     * replication ID) assigns a new epoch ID after each failover. So all times stored under one {@code EpochKey} come from the same
-     * server's clock.
+     * The Redis key of a generation token, with the epoch ID of its slot. The gate assigns a new epoch ID after each failover. So all times
+     * stored under one {@code EpochKey} come from the same server's clock.
      */
     private record EpochKey(RedisKey generationKey, String epochId) {}
 
@@ -309,7 +308,7 @@ final class Follower {
         }
         List<Call> all =
                 extensionsByCache.values().stream().flatMap(List::stream).toList();
-        var unused = dependencies.scripts().extendGenerations(all).thenAccept(extended -> {
+        dependencies.scripts().extendGenerations(all).thenAccept(extended -> {
             long elapsedMillis = TimeUnit.NANOSECONDS.toMillis(nanoClock.getAsLong() - heartbeat.startNanos);
             Map<RedisKey, Expiring> statuses = new HashMap<>();
             extensionsByCache.forEach((cache, extensions) -> {

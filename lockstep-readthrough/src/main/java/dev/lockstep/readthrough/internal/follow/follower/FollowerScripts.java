@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The Lua scripts of a follower, which invalidates caches from the database's change log. Thread-safe.
  *
- * <p>Cached values are valid only while their <em>generation token</em> exists in Redis. A follower sets the token to expire one TTL after
- * the time up to which it has processed all changes. So values expire by themselves if no follower keeps up.
+ * <p>Cached values are valid only while their generation token exists in Redis. A follower sets the token to expire one TTL after the time
+ * up to which it has processed all changes. So values expire by themselves if no follower keeps up.
  */
 final class FollowerScripts {
 
@@ -197,7 +197,7 @@ final class FollowerScripts {
     void keepAlive(Map<RedisKey, Expiring> values) {
         List<Call> calls = new ArrayList<>();
         values.forEach((key, each) -> calls.add(new Call(key, List.of("" + each.ttlMillis, each.value))));
-        var unused = evalForEach(EXTEND_TTL_SCRIPT, calls);
+        evalForEach(EXTEND_TTL_SCRIPT, calls);
     }
 
     /** Omits the keys for which Redis has not answered. */
@@ -216,7 +216,7 @@ final class FollowerScripts {
     /** Retires the tokens that have less than {@code belowMillis} left. Reports each token that was not retired before. */
     void retire(List<RedisKey> keys, long belowMillis, long keepMillis, BiConsumer<RedisKey, String> onAlive) {
         List<String> arguments = List.of("" + belowMillis, "" + keepMillis);
-        var unused = evalForEach(
+        evalForEach(
                         RETIRE_SCRIPT,
                         keys.stream().map(key -> new Call(key, arguments)).toList())
                 .thenAccept(results -> results.forEach((call, token) -> {
@@ -295,7 +295,7 @@ final class FollowerScripts {
         // proven() sends INFO after the command to get the server's replication ID.
         CompletableFuture<Testimony<T>> reply = witness.proven(new Command<>(CommandType.EVAL, output, evalArgs))
                 .toCompletableFuture();
-        var unused = reply.whenComplete((result, failure) -> failureListener.accept(failure));
+        reply.whenComplete((result, failure) -> failureListener.accept(failure));
         return reply;
     }
 }

@@ -142,8 +142,7 @@ public final class FollowerSupervisor {
         try (ChangeLog probeLog = ChangeLogs.create(dependencies.logs(), Map.of(cache.name(), cache.rules), null)) {
             ChangeLog.CheckResult checked =
                     probeLog.check(warning -> log.warn("{} may have a low hit rate. {}", subject, warning));
-            // The gate is the caches' state row. Reading it updates primaryServer(), the database server that the
-            // caches use.
+            // Reading it updates primaryServer(), the database server that the caches use.
             dependencies.gate().readFresh();
             if (!checked.server().equals(dependencies.gate().primaryServer())) {
                 throw new SQLException("The change log follower's URL points to a different database ("
@@ -262,7 +261,7 @@ public final class FollowerSupervisor {
     private void supervise(List<FollowedCache> currentCaches, long heartbeatIntervalNanos) throws InterruptedException {
         long nowNanos = nanoClock.getAsLong();
         // The TTL of a cache's status key shows when any follower last confirmed that it had missed no change.
-        var unused = dependencies
+        dependencies
                 .scripts()
                 .read(currentCaches.stream().map(FollowedCache::statusKey).toList())
                 .thenAccept(statuses -> currentCaches.forEach(cache -> {

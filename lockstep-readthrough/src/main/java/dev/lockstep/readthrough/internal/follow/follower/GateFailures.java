@@ -14,8 +14,8 @@ import java.util.Map;
 import javax.sql.DataSource;
 
 /**
- * Completes the failure of a followed cache whose gate, its state row in {@code lockstep_gate}, cannot be opened. The log is otherwise
- * checked only with an open gate, which would cost the user a second failed start.
+ * Completes the failure of a followed cache whose gate cannot be opened. The log is otherwise checked only with an open gate, which would
+ * cost the user a second failed start.
  *
  * @param gateSource the DataSource on which the gate has failed
  */

@@ -17,9 +17,8 @@ import java.util.stream.Collectors;
 /**
  * Deletes cache keys for commits that are already visible, and so needs no database lock. Thread-safe.
  *
- * <p>A deletion counts only if it ran under the replication ID recorded in the gate (the database row that says which Redis entries are
- * valid), since readers trust only that primary. Otherwise it is retried. After the timeout the slots are closed in the gate, which makes
- * readers bypass Redis.
+ * <p>A deletion counts only if it ran under the replication ID recorded in the gate, since readers trust only that primary. Otherwise it is
+ * retried. After the timeout the slots are closed in the gate, which makes readers bypass Redis.
  */
 final class PostCommitInvalidator {
 

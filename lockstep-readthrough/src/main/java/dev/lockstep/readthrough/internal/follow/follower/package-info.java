@@ -1,7 +1,4 @@
-/**
- * Invalidation by change data capture: elects the processes that read the database's log, and deletes the keys of changed
- * rows. Not API.
- */
+/** Elects and runs the followers, which turn the changes in the log into deletions in Redis. */
 @NullMarked
 package dev.lockstep.readthrough.internal.follow.follower;
 

@@ -1,4 +1,4 @@
-/** Reads which rows have changed from the log of PostgreSQL, MySQL or MariaDB. It knows nothing of Redis. No API: it may change at any time. */
+/** What the readers of both kinds of change log share: their interface, their buffer, and the report of a wrong set-up. */
 @NullMarked
 package dev.lockstep.readthrough.internal.follow.log;
 

@@ -161,6 +161,7 @@ final class BinlogTls implements SSLSocketFactory {
         return keyStore;
     }
 
+    @SuppressWarnings("deprecation") // the drivers use new URL(), which accepts spaces, unlike URI
     private static InputStream open(String location) throws IOException {
         if (location.startsWith("classpath:")) {
             String name = location.replaceFirst("^classpath:/?", "");

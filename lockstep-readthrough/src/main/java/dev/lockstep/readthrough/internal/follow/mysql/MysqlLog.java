@@ -30,12 +30,11 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads cache invalidations from the binlog of MySQL or MariaDB, starting at its current end. Its consumer, the <em>follower</em>, deletes
- * the keys of changed rows in Redis.
+ * Reads cache invalidations from the binlog of MySQL or MariaDB, starting at its current end.
  *
- * <p>It uses the table {@code lockstep_gate}. Row 1, the <em>gate</em>, holds the caches' state. A heartbeat writes a random positive
- * number (a token) to row 2; reading it back from the binlog shows that all earlier changes have arrived. Negative tokens are written only
- * to wait until earlier commits are visible.
+ * <p>It uses the table {@code lockstep_gate}. Row 1 is the gate. A heartbeat writes a random positive number (a token) to row 2; reading it
+ * back from the binlog shows that all earlier changes have arrived. Negative tokens are written only to wait until earlier commits are
+ * visible.
  */
 public final class MysqlLog implements ChangeLog {
 

@@ -37,9 +37,8 @@ import org.postgresql.replication.fluent.logical.ChainedLogicalStreamBuilder;
  * Reads cache invalidations from PostgreSQL 14 or later by logical replication: pgoutput from a temporary slot, for the publication
  * {@code lockstep}. A reader thread decodes the stream into a buffer, which {@code take} drains.
  *
- * <p>The consumer, the <em>follower</em>, deletes the keys of changed rows in Redis. It also commits heartbeats as logical messages.
- * Reading one back shows that all earlier changes have arrived. The <em>gate</em> is the caches' state row in {@code lockstep_gate}; its
- * query also identifies the server.
+ * <p>It also commits heartbeats as logical messages. Reading one back shows that all earlier changes have arrived. The gate's query also
+ * identifies the server.
  */
 public final class PostgresLog implements ChangeLog {
 

@@ -1,4 +1,4 @@
-/** Observes the statements of a load, and finds the tables and rows that they read. Not API. */
+/** Observes the statements of a load, and finds the tables and rows that they read. */
 @NullMarked
 package dev.lockstep.readthrough.internal.follow.sql;
 

@@ -8,7 +8,7 @@ import org.springframework.data.redis.cache.RedisCacheConfiguration;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 
 /**
- * Describes a Spring cache as its manager created it, so that a database cache (one kept consistent with a database) can replace it.
+ * Describes a Spring cache as its manager created it, so that a database cache can replace it.
  *
  * @param writer a standard Spring writer, which does not rewrite Redis keys
  * @param probe inspects the application's custom writer; null if there is none

@@ -2,7 +2,7 @@ package dev.lockstep.spring.internal.cache.common;
 
 import org.springframework.cache.Cache;
 
-/** Creates the Spring caches that are kept consistent with a database. The bean exists only if {@code lockstep.cache.*} configures some. */
+/** Creates the database caches. The bean exists only if {@code lockstep.cache.*} configures some. */
 public interface DatabaseCacheFactory {
 
     /** The configured cache names and patterns. */

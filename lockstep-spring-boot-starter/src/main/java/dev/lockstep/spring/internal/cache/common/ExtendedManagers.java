@@ -9,10 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheOperation;
 
-/**
- * Gives database caches access to the application's <em>extended</em> cache managers: the Redis cache managers whose caches Lockstep
- * replaces by its own.
- */
+/** Gives database caches access to the application's extended cache managers. */
 public interface ExtendedManagers {
 
     /**

@@ -18,9 +18,9 @@ import org.springframework.util.function.SingletonSupplier;
 /**
  * A {@link LockstepCache} for an application's custom RedisCacheWriter, which performs all writes and decodes all values.
  *
- * <p>Near (in-process) cache entries and outages are tracked by Redis key. A {@link WriterProbe} finds the key that the writer uses, by
- * running it against a stub connection. The superclass serves a call if the writer leaves the key alone. Other calls go to Spring's original
- * cache, and survive an outage if their key is known.
+ * <p>Near cache entries and outages are tracked by Redis key. A {@link WriterProbe} finds the key that the writer uses, by running it
+ * against a stub connection. The superclass serves a call if the writer leaves the key alone. Other calls go to Spring's original cache,
+ * and survive an outage if their key is known.
  */
 public final class CustomWriterCache extends LockstepCache {
 

@@ -257,7 +257,7 @@ public sealed class LockstepCache extends RedisCache implements DeferredEviction
                                 },
                                 BlockingThreads.EXECUTOR));
         // A caller that times out may retry, and must then not wait for its own load.
-        var unused = result.whenComplete((value, failure) -> {
+        result.whenComplete((value, failure) -> {
             if (result.isCancelled()) {
                 cancelled.complete(null);
             }

@@ -1,4 +1,4 @@
-/** Derives the client's settings from Spring's properties, from a Lettuce factory, or from Redisson. */
+/** Replaces each Lettuce factory, and derives the client's settings from that factory, from the properties, or from Redisson. */
 @NullMarked
 package dev.lockstep.spring.internal.connection.setup;
 

@@ -53,7 +53,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * Reorders and adds advisors around methods whose annotations name a database cache (one that is kept consistent with a database).
+ * Reorders and adds advisors around methods whose annotations name a database cache.
  *
  * <p>Spring usually runs the transaction inside the cache's interceptor, so that a hit needs no connection. That suits {@code @Cacheable},
  * but {@code @CacheEvict} and {@code @CachePut} would come after the commit. So for these, the transaction moves outside. Further advisors

@@ -30,7 +30,7 @@ public final class FailureEvictor extends CacheAspectSupport {
 
     /**
      * @param interceptor Spring's, which evicts after a success
-     * @param databaseCacheNames the caches that are kept consistent with a database; all others keep Spring's behaviour
+     * @param databaseCacheNames the database caches; all others keep Spring's behaviour
      */
     FailureEvictor(CacheAspectSupport interceptor, BeanFactory beans, CacheNames databaseCacheNames) {
         this.interceptor = interceptor;

@@ -15,9 +15,8 @@ import org.slf4j.LoggerFactory;
 import org.springframework.util.PatternMatchUtils;
 
 /**
- * Translates an application's direct Redis deletions into evictions from a database cache (a Spring cache that is kept consistent with a
- * database). The application may use a RedisTemplate to delete Spring's usual key, such as {@code prices::17}, but the database cache
- * stores its entries under other keys.
+ * Translates an application's direct Redis deletions into evictions from a database cache. The application may use a RedisTemplate to
+ * delete Spring's usual key, such as {@code prices::17}, but the database cache stores its entries under other keys.
  *
  * <p>Looking for such keys (KEYS, SCAN, EXISTS) evicts too: the application finds none, so it would skip the deletion.
  */

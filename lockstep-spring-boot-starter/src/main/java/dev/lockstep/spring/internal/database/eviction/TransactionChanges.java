@@ -22,8 +22,8 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 
 /**
  * Collects the cache evictions of the current transaction. For never-older (strongly consistent) caches, {@link CommitHook} applies them
- * just before the commit. For soon-equal (eventually consistent) caches they follow after it. Spring keeps this object with the
- * transaction, even while that is suspended.
+ * just before the commit. For soon-equal caches they follow after it. Spring keeps this object with the transaction, even while that is
+ * suspended.
  */
 public final class TransactionChanges implements TransactionSynchronization {
 

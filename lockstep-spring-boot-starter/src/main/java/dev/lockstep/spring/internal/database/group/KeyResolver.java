@@ -37,7 +37,6 @@ import org.springframework.util.StringUtils;
  *   <li>A namespace's <em>variant</em> keeps values apart that share a Redis key here but would not in Spring.
  *   <li><em>Plain</em> entries are those of Spring's ordinary cache ({@code prices::17}). During a migration from that cache (the level
  *       prepare, then the setting rollout), evictions cover plain entries too.
- *   <li>A <em>group</em> is the set of caches that one configured name or pattern covers.
  * </ul>
  *
  * <p>Processes may compute different prefixes at startup, and Spring does not reveal whether a prefix is fixed. So a call's Redis key

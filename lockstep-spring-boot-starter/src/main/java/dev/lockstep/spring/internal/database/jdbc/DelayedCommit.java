@@ -14,8 +14,8 @@ import org.springframework.beans.BeanWrapper;
 import org.springframework.beans.BeanWrapperImpl;
 
 /**
- * Delays the commit of a transaction of the dynamic-datasource library (a routing DataSource) until the near (in-process) caches of all
- * processes have dropped the evicted keys. The transaction thus waits once, instead of once per eviction.
+ * Delays the commit of a transaction of the dynamic-datasource library (a routing DataSource) until the near caches of all processes have
+ * dropped the evicted keys. The transaction thus waits once, instead of once per eviction.
  *
  * <p>This is a proxy around the pooled connection inside the router's connection, because the router skips its own callbacks for some
  * nested transactions. Confined to the transaction's thread.

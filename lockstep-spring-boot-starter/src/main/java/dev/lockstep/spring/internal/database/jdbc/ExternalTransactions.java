@@ -20,7 +20,7 @@ import org.springframework.util.ReflectionUtils;
  *
  * <p>Spring does not report their commit, so each eviction immediately locks its keys in the database, which stops readers from caching
  * those keys until the transaction ends. Evictions without a lock are repeated after the transaction. That includes all evictions from
- * soon-equal (eventually consistent) caches and from Spring's plain caches.
+ * soon-equal caches and from Spring's plain caches.
  */
 public final class ExternalTransactions implements AutoCloseable {
 

@@ -87,7 +87,7 @@ public final class ValueSources implements AutoCloseable {
                     "The cache '" + group.pattern + "' was used after its application context was closed");
         }
         String[] beanNames = dataSourceNames();
-        // Soon-equal (eventually consistent) caches need neither a database nor Redis's replication IDs.
+        // Soon-equal caches need neither a database nor Redis's replication IDs.
         if (beanNames.length == 0 && level == Level.SOON_EQUAL) {
             ValueSource nonJdbc = openSources.get(this);
             if (nonJdbc == null) {

@@ -13,9 +13,8 @@ import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * Verifies which database server answered one cache load, and decides whether to accept the result, retry or fail. A <em>never-older</em>
- * cache must not return a value older than the last commit, so it requires the primary, unless the application chooses a replica. Not
- * thread-safe.
+ * Verifies which database server answered one cache load, and decides whether to accept the result, retry or fail. A never-older cache
+ * requires the primary, unless the application chooses a replica. Not thread-safe.
  */
 public final class LoadConnections {
 

@@ -13,12 +13,12 @@ import org.jspecify.annotations.Nullable;
 import reactor.core.scheduler.Schedulers;
 
 /**
- * Tracks cache-aside code without annotations: the application misses in {@code Cache.get}, queries the database, and calls
- * {@code Cache.put}. A cache that is kept consistent with a database normally treats an explicit put as an eviction. With the setting
- * {@code fill-on-put}, a put that completes such a load stores its value.
+ * Tracks cache-aside code without annotations: the application misses in {@code Cache.get}, queries the database, and calls {@code
+ * Cache.put}. A database cache normally treats an explicit put as an eviction. With the setting {@code fill-on-put}, a put that completes
+ * such a load stores its value.
  *
- * <p>The load may hold the key's <em>claim</em>, the exclusive right to fill it; abandoning the load releases the claim. The put may never
- * come, so the load expires once its thread has stopped querying. Confined to that thread, except for the expiry.
+ * <p>The load may hold the key's claim; abandoning the load releases the claim. The put may never come, so the load expires once its thread
+ * has stopped querying. Confined to that thread, except for the expiry.
  */
 public final class ManualLoad {
 

@@ -33,7 +33,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  *   <li>During the method, the {@code on...} callbacks <em>check</em> each connection on commit or close: they query which server it leads
  *       to, and whether it saw the latest committed data.
  *   <li>After the method, {@link #needsAnotherRun} checks the remaining connections and decides.
- *   <li>{@link #complete} stores the value if the lookup holds the key's <em>claim</em>, the exclusive right to fill it.
+ *   <li>{@link #complete} stores the value if the lookup holds the key's claim.
  * </ol>
  *
  * <p>A <em>bound</em> connection is one that Spring has bound to the thread. An <em>unwatched</em> connection has no proxy that reports its
