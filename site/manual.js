@@ -8,7 +8,6 @@ export const BASE = (process.env.SITE_BASE ?? "").replace(/\/?$/, "/");
 
 /** The site's path of each page and image, by its path in the repository. */
 export const ROUTES = new Map([
-    // The pages directly in docs/ only redirect the paths that earlier builds print.
     ...readdirSync(join(ROOT, "docs"), { recursive: true })
         .map((file) => file.replaceAll("\\", "/"))
         .filter((file) => /(\/.*\.md|\.svg|\.png)$/.test(file))

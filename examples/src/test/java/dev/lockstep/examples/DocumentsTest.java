@@ -206,22 +206,12 @@ class DocumentsTest {
     }
 
     @Test
-    void everyPathThatThisOrAnEarlierBuildPrintsLeadsToItsText() {
-        Stream<String> earlier = Stream.of(
-                "docs/backup.md",
-                "docs/backup.zh-CN.md",
-                "docs/guarantees.md",
-                "docs/guard.md",
-                "docs/watch.md",
-                "docs/permissions.md",
-                "docs/sync-limits.md#copying-without-psync",
-                "docs/sync-without-psync.md");
-        Stream<String> current = Stream.concat(Repository.mainSources().stream(), Repository.englishBundles().stream())
+    void everyPathThatAMessagePrintsLeadsToItsText() {
+        Stream<String> paths = Stream.concat(Repository.mainSources().stream(), Repository.englishBundles().stream())
                 .flatMap(file -> MANUAL_PATH.matcher(Repository.read(file)).results())
                 .map(MatchResult::group);
 
-        assertThat(Stream.concat(earlier, current)
-                        .map(path -> new Link(Repository.ROOT.resolve("README.md"), path, path)))
+        assertThat(paths.map(path -> new Link(Repository.ROOT.resolve("README.md"), path, path)))
                 .allMatch(Link::exists);
     }
 
