@@ -73,15 +73,21 @@ class ArchitectureTest {
     /** The only internal package that other modules may use. */
     private static final String SHARED = "dev.lockstep.topology.internal";
 
+    /** What other modules may name in the packages below {@link #SHARED}. */
+    private static final Set<String> EXPORTED =
+            words("LentClient SlotTable TopologyMonitor NodeReport DataListener Trials");
+
     private static final String TOPOLOGY_LAYERS =
-            "No other module names a package below `dev.lockstep.topology.internal`. Each uses only"
-                    + " itself and those named after it: `switchover`, `observe`, `probe`, `decide`, `connect`, `config`, `tls`.";
+            "Other modules name only six types below `dev.lockstep.topology.internal`. Each package uses only "
+                    + "itself and those named after it: `switchover`, `observe`, `probe`, `decide`, `connect`, `config`, "
+                    + "`tls`.";
     private static final String WATCH_LAYERS =
             "No other module names `dev.lockstep.watch.internal`. Each of its packages uses only"
                     + " itself and those named after it: `web`, `monitor`, `alarm`, `history`, `model`, `io`.";
     private static final String CLIENT_ROOMS =
-            "No other module names `dev.lockstep.client.internal`. Each of its packages uses only"
-                    + " itself and those named after it: `path`, `route`, `near`, `durable`, `replica`, `primary`, `link`, `call`, `history`, `command`, `runtime`.";
+            "No other module names `dev.lockstep.client.internal`. Each of its packages uses only itself and "
+                    + "those named after it: `path`, `route`, `near`, `durable`, `replica`, `primary`, `link`, `call`, "
+                    + "`history`, `command`, `lettuce`, `runtime`.";
     private static final DescribedPredicate<JavaClass> CLIENT_WORDS = describe(
             "an exception, an enum or a record of the client's API",
             type -> type.getPackageName().equals("dev.lockstep.client")
@@ -98,12 +104,17 @@ class ArchitectureTest {
                     + " itself and those named after it: `client`, `copy`, `database`, `faults`, `report`.";
     private static final String DRILLS = "The drills do not name each other: `client`, `copy`, `database`.";
     private static final DescribedPredicate<JavaClass> DRILL_WORDS = wordsOf("dev.lockstep.drill");
-    private static final String READTHROUGH_LAYERS = "Likewise `dev.lockstep.readthrough.internal`:"
-            + " `assembly`, `read`, `follow`, `write`, `gate`, `redis`, `primary`, `jdbc`, `support`, `log`, `sql`, `protocol`, `format`.";
+    private static final String READTHROUGH_LAYERS =
+            "Likewise `dev.lockstep.readthrough.internal`: `assembly`, `follow.follower`, `follow.plan`, "
+                    + "`follow.tokens`, `follow.postgres`, `follow.mysql`, `follow.catalog`, `follow.log`, `follow.login`, "
+                    + "`cache.read`, `cache.write`, `cache.gate`, `cache.store`, `cache.primary`, `cache.jdbc`, "
+                    + "`cache.config`, `cache.protocol`, `follow.sql`, `follow.rule`, `cache.format`.";
     private static final String STARTER_LAYERS =
-            "Each package of `dev.lockstep.spring.internal` uses only itself and those named after it:"
-                    + " `aop`, `database`, `jdbc`, `eviction`, `load`, `group`, `orm`, `key`, `follow`, `report`, `config`, `session`, `connection`, `reflect`."
-                    + " Only the last opens non-public members.";
+            "Each package of `dev.lockstep.spring.internal` uses only itself, properties, and those named after "
+                    + "it: `database.aop`, `database`, `database.jdbc`, `database.eviction`, `database.load`, "
+                    + "`database.group`, `database.key`, `database.follow`, `database.orm`, `support.report`, `cache`, "
+                    + "`cache.ordinary`, `cache.common`, `session`, `connection.setup`, `connection`, `support`, "
+                    + "`support.reflect`. An auto-configuration may use any. Only the last opens non-public members.";
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
             + " Preflight Proof CutOver CutOverOrder CutOverListener OrderedCutOver Promotion PromotionResult Way Member Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
             + " Load KeptKey LoadListener LoadResult Backup BackupListener BackupListing LossCandidate BackupState Restore FileCheck FolderCheck";
@@ -211,10 +222,7 @@ class ArchitectureTest {
                         .doNotHaveSimpleName("package-info")
                         .should()
                         .bePublic()));
-        rules.put(
-                CLIENT_ROOMS,
-                () -> roomsKeepTheirOrder(
-                        CLIENT_ROOMS, CLIENT_WORDS.or(resideInAPackage("dev.lockstep.client.internal.lettuce"))));
+        rules.put(CLIENT_ROOMS, () -> roomsKeepTheirOrder(CLIENT_ROOMS, CLIENT_WORDS));
         rules.put(
                 SYNC_ROOMS, () -> roomsKeepTheirOrder(SYNC_ROOMS, SYNC_WORDS.or(wordsOf("dev.lockstep.sync.verify"))));
         rules.put(SYNC_JOBS, holds(apart("dev.lockstep.sync.internal", SYNC_JOBS)));
@@ -290,21 +298,26 @@ class ArchitectureTest {
     private static void starterKeepsItsLayers() {
         List<String> words = quoted(STARTER_LAYERS);
         List<String> layers = words.subList(1, words.size());
+        String internal = words.getFirst() + ".";
+        Pattern imported = Pattern.compile("import (?:static )?" + Pattern.quote(internal) + "([a-z.]+)\\.([A-Z]\\w*)");
         for (Path file : Repository.mainSources()) {
-            if (Repository.name(file).contains("/dev/lockstep/spring/")) {
-                String source = Repository.read(file);
-                int layer = Repository.name(file).contains("/internal/")
-                        ? layers.indexOf(file.getParent().getFileName().toString())
-                        : 0;
-                // What the layers share, directly in the internal package, uses none of them.
-                for (String above : layer < 0 ? layers : layers.subList(0, layer)) {
-                    assertThat(source).as("%s", file).doesNotContain("import " + words.get(0) + "." + above + ".");
-                }
-                if (layer != layers.size() - 1) {
-                    assertThat(source)
-                            .as("%s", file)
-                            .doesNotContainPattern("(set|Set|make)Accessible|DirectFieldAccessor");
-                }
+            String name = Repository.name(file);
+            if (!name.startsWith("lockstep-spring-boot-starter/")) {
+                continue;
+            }
+            String source = Repository.read(file);
+            String layer = name.replaceFirst(".*/internal/(.*)/.*", "$1").replace('/', '.');
+            if (!layer.equals(layers.getLast())) {
+                assertThat(source).as(name).doesNotContainPattern("(set|Set|make)Accessible|DirectFieldAccessor");
+            }
+            if (name.contains("/internal/") && !name.endsWith("AutoConfiguration.java")) {
+                assertThat(layers).as(name).contains(layer);
+                assertThat(imported.matcher(source)
+                                .results()
+                                .filter(type -> !type.group(2).matches("Lockstep\\w*Properties"))
+                                .map(type -> type.group(1)))
+                        .as(name)
+                        .isSubsetOf(layers.subList(layers.indexOf(layer), layers.size()));
             }
         }
     }
@@ -368,6 +381,7 @@ class ArchitectureTest {
         List<String> rooms =
                 words.stream().skip(1).map(room -> house + "." + room).toList();
         assertThat(CODE.stream()
+                        .filter(type -> !type.getSimpleName().equals("package-info"))
                         .map(JavaClass::getPackageName)
                         .filter(name -> name.startsWith(house) && !name.equals(SHARED)))
                 .hasSameElementsAs(rooms);
@@ -375,7 +389,9 @@ class ArchitectureTest {
                 .that()
                 .resideOutsideOfPackage(module)
                 .should()
-                .dependOnClassesThat(resideInAnyPackage(rooms.toArray(String[]::new)))
+                .dependOnClassesThat(resideInAnyPackage(rooms.toArray(String[]::new))
+                        .and(describe(
+                                "are not exported", type -> !EXPORTED.contains(topLevel(type.getBaseComponentType())))))
                 .check(CODE);
         for (int i = 0; i < rooms.size(); i++) {
             String[] allowed = rooms.subList(i, rooms.size()).toArray(String[]::new);

@@ -117,7 +117,7 @@ class OwnManagersIT {
                     RedisCacheManager manager = shop.getBean(ManagerKind.Renaming.class);
                     Cache expiring = Tenant.call("a", () -> manager.getCache("prices#30"));
                     Shop.fill(expiring, 1, () -> expiring.get(1, () -> prices.loadDirectly(1)));
-                    assertThat(shop.getBean(Lockstep.class).primary().sync().ttl("prices:a:1"))
+                    assertThat(shop.getBean(Lockstep.class).primary().sync().ttl("prices:a:~v2:1"))
                             .isBetween(1500L, 1800L);
                     assertThat(Tenant.call("b", () -> manager.getCache("prices").get(1)))
                             .isNull();
@@ -281,7 +281,7 @@ class OwnManagersIT {
         shop(encoding, NEAR).run(shop -> {
             Cache names = Shop.cache(shop, "names");
             names.put("k-1", "v");
-            assertThat(shop.getBean(Lockstep.class).primary().sync().get("names:~v2:k-1"))
+            assertThat(shop.getBean(Lockstep.class).primary().sync().get("names:k-1"))
                     .isBase64();
             awaitNearHit(shop, names, "k-1", "v");
             names.evict("k-*");

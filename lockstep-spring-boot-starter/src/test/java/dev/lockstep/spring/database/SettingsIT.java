@@ -162,7 +162,7 @@ class SettingsIT {
             Shop.Prices prices = shop.getBean(Shop.Prices.class);
             assertThat(prices.of(1)).isEqualTo(10);
             var servers = shop.getBean(Lockstep.class).primary().sync();
-            assertThat(servers.pttl("shop:prices:1")).isBetween(9 * 60_000L - 10_000, 10 * 60_000L);
+            assertThat(servers.pttl("shop:prices:~v2:1")).isBetween(9 * 60_000L - 10_000, 10 * 60_000L);
             await().until(() -> {
                 assertThat(prices.of(1)).isEqualTo(10);
                 return values(shop).stats().nearHits() > 0;

@@ -1,7 +1,6 @@
 package dev.lockstep.spring.internal.cache;
 
 import dev.lockstep.spring.internal.cache.common.CacheNames;
-import java.lang.reflect.Method;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashSet;
@@ -14,17 +13,12 @@ import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.cache.Cache;
 import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheManager;
-import org.springframework.util.ReflectionUtils;
 
 /**
  * The replacement for Spring Boot's cache manager. Its {@link CacheExtender} replaces each of Spring's caches by an outage-tolerant cache,
  * or by a database cache. It also returns the caches of {@link NamedCaches} beans.
  */
 final class LockstepCaches extends RedisCacheManager {
-
-    /** Since Spring 7. */
-    private static final @Nullable Method RESET_CACHES_METHOD =
-            ReflectionUtils.findMethod(RedisCacheManager.class, "resetCaches");
 
     private final CacheExtender extender;
     private final CacheNames databaseNames;
@@ -88,11 +82,10 @@ final class LockstepCaches extends RedisCacheManager {
         return extended instanceof RedisCacheAdapter ? extended : super.decorateCache(extended);
     }
 
-    /** Overrides a method of Spring 7. The application may have configured how Spring Data resets caches. */
+    /** The application may have configured how Spring Data resets caches. Spring 6 has no such method. */
+    @Override
     public void resetCaches() {
-        if (RESET_CACHES_METHOD != null) {
-            ReflectionUtils.invokeMethod(RESET_CACHES_METHOD, extender.accessor.manager());
-        }
+        extender.accessor.manager().resetCaches();
         for (String name : getCacheNames()) {
             Cache cache = getCache(name);
             if (cache != null) {

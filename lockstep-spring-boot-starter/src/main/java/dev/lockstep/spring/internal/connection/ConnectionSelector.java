@@ -314,29 +314,20 @@ public final class ConnectionSelector {
         } else if (COMMAND_METHODS.contains(method.getName())) {
             beforeNonExclusiveCall();
         }
-        switch (method.getName()) {
-            case "async" -> {
-                return target != null ? target.async() : withRetries(nonExclusiveCommands(mayBlock), mayBlock);
-            }
-            case "sync" -> {
-                return target != null
+        return switch (method.getName()) {
+            case "async" -> target != null ? target.async() : withRetries(nonExclusiveCommands(mayBlock), mayBlock);
+            case "sync" ->
+                target != null
                         ? target.sync()
                         : nonExclusiveConnection(mayBlock).sync();
-            }
             case "close", "closeAsync" -> {
                 close();
-                return method.getReturnType() == void.class ? null : CompletableFuture.completedFuture(null);
+                yield method.getReturnType() == void.class ? null : CompletableFuture.completedFuture(null);
             }
-            case "equals" -> {
-                return arguments != null && proxy == arguments[0];
-            }
-            case "hashCode" -> {
-                return System.identityHashCode(proxy);
-            }
-            default -> {
-                return InterfaceProxy.invokeOn(nonExclusiveConnection(mayBlock), method, arguments);
-            }
-        }
+            case "equals" -> arguments != null && proxy == arguments[0];
+            case "hashCode" -> System.identityHashCode(proxy);
+            default -> InterfaceProxy.invokeOn(nonExclusiveConnection(mayBlock), method, arguments);
+        };
     }
 
     /** Whether a command goes to the exclusive connection, provided that the selector holds one. */

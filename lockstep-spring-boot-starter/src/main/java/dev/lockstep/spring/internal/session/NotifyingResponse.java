@@ -9,7 +9,6 @@ import java.io.PrintWriter;
 import java.io.Writer;
 import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
-import org.springframework.util.ReflectionUtils;
 
 /** A response that runs a callback before its headers are sent, while headers can still be added. */
 public final class NotifyingResponse extends HttpServletResponseWrapper {
@@ -120,33 +119,22 @@ public final class NotifyingResponse extends HttpServletResponseWrapper {
         super.sendRedirect(location);
     }
 
-    /** Overrides a method of Servlet 6.1. */
+    @Override
     public void sendRedirect(String location, int status) throws IOException {
-        redirect(location, status, true);
-    }
-
-    /** Overrides a method of Servlet 6.1. */
-    public void sendRedirect(String location, boolean clearBuffer) throws IOException {
-        redirect(location, SC_FOUND, clearBuffer);
-    }
-
-    /** Overrides a method of Servlet 6.1. */
-    public void sendRedirect(String location, int status, boolean clearBuffer) throws IOException {
-        redirect(location, status, clearBuffer);
-    }
-
-    private void redirect(String location, int status, boolean clearBuffer) throws IOException {
         beforeCommit.run();
-        try {
-            HttpServletResponse.class
-                    .getMethod("sendRedirect", String.class, int.class, boolean.class)
-                    .invoke(getResponse(), location, status, clearBuffer);
-        } catch (ReflectiveOperationException e) {
-            if (e.getCause() instanceof IOException failure) {
-                throw failure;
-            }
-            ReflectionUtils.handleReflectionException(e);
-        }
+        super.sendRedirect(location, status);
+    }
+
+    @Override
+    public void sendRedirect(String location, boolean clearBuffer) throws IOException {
+        beforeCommit.run();
+        super.sendRedirect(location, clearBuffer);
+    }
+
+    @Override
+    public void sendRedirect(String location, int status, boolean clearBuffer) throws IOException {
+        beforeCommit.run();
+        super.sendRedirect(location, status, clearBuffer);
     }
 
     @Override

@@ -42,25 +42,6 @@ public record ReadState(
         @Nullable String payload,
         GenerationPolicy generationPolicy) {
 
-    ReadState(
-            Step nextStep,
-            SlotEpoch keyEpoch,
-            SlotEpoch generationEpoch,
-            String readId,
-            @Nullable String keyEntry,
-            @Nullable String generationEntry,
-            @Nullable String payload) {
-        this(
-                nextStep,
-                keyEpoch,
-                generationEpoch,
-                readId,
-                keyEntry,
-                generationEntry,
-                payload,
-                GenerationPolicy.LONG_LIVED);
-    }
-
     public enum Step {
         /**
          * Get the key's entry, or set the claim if there is none ({@code SET key claim NX GET}), and get the generation token. The protocol

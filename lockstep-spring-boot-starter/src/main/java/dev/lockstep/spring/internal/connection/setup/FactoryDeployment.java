@@ -21,6 +21,7 @@ import java.security.GeneralSecurityException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import javax.net.ssl.SSLEngine;
 import javax.net.ssl.SSLParameters;
@@ -59,7 +60,8 @@ public final class FactoryDeployment {
     }
 
     private Deployment deployment(LockstepProperties properties) {
-        RedisConfiguration configuration = configuration();
+        RedisConfiguration configuration =
+                Objects.requireNonNullElseGet(configuration(), factory::getStandaloneConfiguration);
         Deployment.Builder builder = switch (configuration) {
             case RedisSentinelConfiguration sentinel -> sentinelBuilder(sentinel);
             case RedisClusterConfiguration cluster ->
@@ -71,11 +73,12 @@ public final class FactoryDeployment {
                                 .toList())
                         .database(nodes.getDatabase());
             case RedisStandaloneConfiguration server -> standaloneBuilder(server);
-            case null, default -> standaloneBuilder(factory.getStandaloneConfiguration());
+            default -> standaloneBuilder(factory.getStandaloneConfiguration());
         };
         clientConfiguration
                 .getRedisCredentialsProviderFactory()
-                .ifPresent(provider -> builder.credentials(provider.createCredentialsProvider(configuration)));
+                .map(provider -> provider.createCredentialsProvider(configuration))
+                .ifPresent(builder::credentials);
         clientConfiguration.getClientName().ifPresent(builder::clientName);
         applyTimeouts(builder, properties);
         applyTls(builder);

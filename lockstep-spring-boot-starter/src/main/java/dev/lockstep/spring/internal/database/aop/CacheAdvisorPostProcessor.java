@@ -298,7 +298,7 @@ public final class CacheAdvisorPostProcessor implements SmartInstantiationAwareB
      */
     private @Nullable Object runMethod(MethodInvocation invocation) throws Throwable {
         // Each attempt uses a clone, since an invocation can proceed only once.
-        return CachedCall.propagateToAsyncResult(CachedCall.runWithRetries(
+        return CachedCall.propagateToAsyncResult(CachedCall.<@Nullable Object, Throwable>runWithRetries(
                 () -> ((ProxyMethodInvocation) invocation).invocableClone().proceed()));
     }
 
