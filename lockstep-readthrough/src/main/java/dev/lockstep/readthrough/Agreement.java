@@ -2,11 +2,7 @@ package dev.lockstep.readthrough;
 
 import java.util.Locale;
 
-/**
- * The consistency level of a cache relative to its database.
- *
- * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
- */
+/** The consistency level of a cache relative to its database. */
 public enum Agreement {
 
     /**

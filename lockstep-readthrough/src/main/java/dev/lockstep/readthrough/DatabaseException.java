@@ -8,11 +8,7 @@ import java.sql.SQLException;
  */
 public final class DatabaseException extends SQLException {
 
-    /**
-     * The reasons on which callers act.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** The reasons on which callers act. */
     public enum Reason {
         /** A table of Lockstep, or one of its rows, is missing. */
         TABLE_MISSING,

@@ -23,11 +23,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class PrimaryCheck {
 
-    /**
-     * Which kind of server has answered a load.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** Which kind of server has answered a load. */
     public enum Outcome {
         /** The primary, as far as the load's connections were seen. */
         PRIMARY,

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.Tenant;
 import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterAll;
@@ -15,6 +16,7 @@ import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.cache.Cache;
 import org.springframework.context.ConfigurableApplicationContext;
 
 /** Processes of an old and a new release beside one another, on the way from Spring's own cache to one that is never older. */
@@ -128,6 +130,19 @@ class RolloutIT {
                         .as("after the rollout, Spring's keys are left alone")
                         .isNotNull();
             });
+        }
+    }
+
+    @Test
+    void theDeletionOfSpringsKeyIsNotTakenForAnotherEviction() {
+        try (ConfigurableApplicationContext pod = pod(NEVER_OLDER)) {
+            Cache prices = Shop.cache(pod, "prices");
+            ReadThrough<?, ?> values = (ReadThrough<?, ?>) prices.getNativeCache();
+            long before = values.stats().changes();
+
+            prices.evict(20);
+
+            assertThat(values.stats().changes() - before).isOne();
         }
     }
 

@@ -44,7 +44,12 @@ public final class TokenCodec {
         if (colon >= 0 && !DEPLOYMENT_ID.matcher(deploymentId).matches()) {
             throw new IllegalArgumentException("Expected a deployment ID of 16 hexadecimal digits");
         }
-        return new TokenPart(deploymentId, positions(SessionToken.parse(text.substring(colon + 1))));
+        String token = text.substring(colon + 1);
+        Map<String, Position> positions = positions(SessionToken.parse(token));
+        if (!textOf(positions).equals(token)) {
+            throw new IllegalArgumentException("Expected one position for each shard");
+        }
+        return new TokenPart(deploymentId, positions);
     }
 
     static Map<String, Position> positions(SessionToken token) {

@@ -41,9 +41,9 @@ class TokenCodecTest {
         assertThat(TokenCodec.decode(text)).containsExactly(cluster(1, 2), cluster(3, 0));
     }
 
-    /** Reads of the other deployments then go to their primaries, as do all reads with an unreadable token. */
+    /** With an unreadable token, all reads go to the primaries. */
     @Test
-    void aStoredCookieYieldsThePositionsOfThePrimaryFactoryOrIsUnreadable() throws IOException {
+    void aStoredCookieIsReadWholeOrNotAtAll() throws IOException {
         List<String> cookies = Files.readAllLines(Path.of("src/test/resources/stored/df8f11e3/cookies.txt")).stream()
                 .map(header -> HttpCookie.parse(header).getFirst().getValue())
                 .toList();
@@ -51,7 +51,7 @@ class TokenCodecTest {
                 new TokenPart(TokenPart.NO_DEPLOYMENT_ID, cluster(1, 2).positions());
 
         assertThat(TokenCodec.decode(cookies.get(0))).containsExactly(unidentified);
-        assertThat(TokenCodec.decode(cookies.get(1))).containsExactly(unidentified);
+        assertThatThrownBy(() -> TokenCodec.decode(cookies.get(1))).isInstanceOf(IllegalArgumentException.class);
         assertThatThrownBy(() -> TokenCodec.decode(cookies.get(2))).isInstanceOf(IllegalArgumentException.class);
     }
 

@@ -329,12 +329,11 @@ public final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     /**
-     * Returns a snapshot under which a writer may commit. After a long pause of this process, those of another format may have removed its
-     * own and resumed caching. It then joins again, which closes all slots.
+     * Returns a snapshot under which a writer may commit. If the gate does not list this process's format, as after a long pause,
+     * processes of another format may be caching. It then joins again, which closes all slots.
      */
     public GateSnapshot rejoinIfRemoved(GateSnapshot snapshot) throws SQLException {
-        GateState state = snapshot.state();
-        return state.formats().isEmpty() || formats.isListedIn(state) ? snapshot : update(GateSnapshot::state);
+        return formats.isListedIn(snapshot.state()) ? snapshot : update(GateSnapshot::state);
     }
 
     /** Disables caching for the shards of these slots, on behalf of a writer that cannot reach them. */
@@ -446,7 +445,7 @@ public final class DatabaseGate implements Gate, AutoCloseable {
                 leases.restore(next, leaseId -> snapshot.isLeaseSuspended(leaseId, nanoClock.getAsLong())));
     }
 
-    /** The state after a reset: new epoch IDs for all slots. No process trusts the old state, so no delay is needed. */
+    /** The state after a reset: new epoch IDs for all slots, and this process's format. */
     private GateState resetState(GateState old) {
         GateState state = old.withNewEpoch(uniqueIds.get());
         for (ObservedShard shard : observeShards()) {

@@ -1,5 +1,6 @@
 package dev.lockstep.readthrough.internal.cache.gate;
 
+import dev.lockstep.readthrough.internal.cache.config.Warnings;
 import dev.lockstep.readthrough.internal.cache.jdbc.WriterLocks;
 import dev.lockstep.readthrough.internal.cache.protocol.GateSnapshot;
 import dev.lockstep.readthrough.internal.cache.protocol.GateState;
@@ -18,7 +19,9 @@ import org.slf4j.LoggerFactory;
  * <ol>
  *   <li>A process that does not find its format {@linkplain #join joins} the list before it reads or writes.
  *   <li>While there are several formats, each process renews its own once a second.
- *   <li>A format is removed when it has not been renewed for ten seconds, and each transaction that was open by then has ended.
+ *   <li>A format that has not been renewed for ten seconds is marked as leaving. Its writers can then no longer commit without joining.
+ *   <li>It is removed when each writer's lock has been free since that mark. Earlier writers of the format may still commit until then, and
+ *       readers of another format would not check their locks.
  * </ol>
  */
 final class FormatRoster {
@@ -28,12 +31,7 @@ final class FormatRoster {
     private static final long RENEWAL_NANOS = TimeUnit.SECONDS.toNanos(1);
     static final long SILENCE_NANOS = TimeUnit.SECONDS.toNanos(10);
 
-    /**
-     * Formats that are no longer renewed.
-     *
-     * @param heldLocks the writers' locks that have not been free since. A paused writer may still commit, and readers of another format
-     *     would not check its locks
-     */
+    /** The formats that are leaving, and the locks that have not been free since this process saw them marked. */
     private record Departure(List<RunningFormat> formats, BitSet heldLocks) {
         static Departure of(List<RunningFormat> formats) {
             BitSet all = new BitSet();
@@ -44,6 +42,7 @@ final class FormatRoster {
 
     private final int own;
     private final Supplier<String> uniqueIds;
+    private final Warnings warnings = new Warnings();
 
     // Only the gate's poll thread changes these.
     private volatile Departure departure = Departure.of(List.of());
@@ -55,11 +54,11 @@ final class FormatRoster {
     }
 
     boolean isListedIn(GateState gate) {
-        return gate.formats().stream().anyMatch(format -> format.number() == own);
+        return gate.formats().stream().anyMatch(format -> format.number() == own && !format.isLeaving());
     }
 
     GateState join(GateState gate) {
-        GateState joined = gate.withFormat(new RunningFormat(own, uniqueIds.get()));
+        GateState joined = gate.withFormat(new RunningFormat(own, uniqueIds.get(), false));
         return joined.hasSeveralFormats() ? joined.withAllSlotsClosed(uniqueIds.get()) : joined;
     }
 
@@ -68,31 +67,39 @@ final class FormatRoster {
         Departure departed = departure;
         GateState gate = snapshot.state();
         for (RunningFormat format : gate.formats()) {
-            if (format.number() == own && snapshot.ageNanos(format.revision(), nowNanos) >= RENEWAL_NANOS) {
-                gate = gate.withFormat(new RunningFormat(own, uniqueIds.get()));
-            } else if (departed.heldLocks.isEmpty() && departed.formats.contains(format)) {
-                gate = gate.withoutFormat(format);
+            boolean isOwn = format.number() == own;
+            if (format.isLeaving()) {
+                boolean isGone = departed.formats.contains(format) && departed.heldLocks.isEmpty();
+                gate = isGone ? gate.withoutFormat(format) : gate;
+            } else if (snapshot.ageNanos(format.revision(), nowNanos) >= (isOwn ? RENEWAL_NANOS : SILENCE_NANOS)) {
+                gate = gate.withFormat(new RunningFormat(format.number(), uniqueIds.get(), !isOwn));
             }
         }
         return gate;
     }
 
     /**
-     * Notes which other formats have fallen silent, and logs when caching pauses or resumes.
+     * Checks the locks while a format is leaving, and logs when caching pauses or resumes.
      *
      * @param findFreeLocks returns those of the given locks that no writer holds
      */
     void afterPoll(GateSnapshot snapshot, UnaryOperator<BitSet> findFreeLocks, long nowNanos) {
-        List<RunningFormat> silent = snapshot.state().formats().stream()
-                .filter(format -> format.number() != own)
-                .filter(format -> snapshot.ageNanos(format.revision(), nowNanos) >= SILENCE_NANOS)
-                .toList();
-        BitSet held = (BitSet) (silent.equals(departure.formats) ? departure : Departure.of(silent)).heldLocks.clone();
-        if (!silent.isEmpty() && !held.isEmpty()) {
-            held.andNot(findFreeLocks.apply(held));
-        }
-        departure = new Departure(silent, held);
         logChange(snapshot.state());
+        List<RunningFormat> leaving = snapshot.state().formats().stream()
+                .filter(RunningFormat::isLeaving)
+                .toList();
+        if (leaving.isEmpty()) {
+            return;
+        }
+        BitSet held =
+                (BitSet) (leaving.equals(departure.formats) ? departure : Departure.of(leaving)).heldLocks.clone();
+        held.andNot(findFreeLocks.apply(held));
+        departure = new Departure(leaving, held);
+        if (!held.isEmpty() && snapshot.ageNanos(leaving.getFirst().revision(), nowNanos) >= SILENCE_NANOS) {
+            warnings.warnOnce(
+                    "Database caches are still bypassed, although the processes of the other cache format have ended: a"
+                            + " transaction that has evicted a key is still open. Commit it or roll it back");
+        }
     }
 
     private void logChange(GateState gate) {

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>{@code 5461:EPOCH:REPLID} is a slot range, which extends to the start of the next.
  *   <li>{@code nearID:REVISION:MILLIS} is an attribute. Below 9000 the ID is that of a lease. From 9000 on it is 9000 plus the number of a
- *       running format. From 9900 on it is reserved, and 9999 has the server tag in place of a revision.
+ *       running format, with 1 in place of MILLIS if that is leaving. From 9900 on it is reserved, and 9999 has the server tag.
  * </ul>
  */
 public final class GateText {
@@ -49,7 +49,10 @@ public final class GateText {
             if (id < FIRST_FORMAT_ID) {
                 leases.add(new NearLease(id, attribute.group(2), Integer.parseInt(attribute.group(3))));
             } else if (id < FIRST_RESERVED_ID) {
-                formats.add(new RunningFormat(id - FIRST_FORMAT_ID, attribute.group(2)));
+                formats.add(new RunningFormat(
+                        id - FIRST_FORMAT_ID,
+                        attribute.group(2),
+                        attribute.group(3).equals("1")));
             }
         }
         return new GateState(epochs, leases, formats);
@@ -81,7 +84,9 @@ public final class GateText {
         state.epochs()
                 .forEach(epoch -> text.add(epoch.firstSlot() + ":" + epoch.epochId() + ":" + epoch.replicationId()));
         state.leases().forEach(lease -> text.add(attribute(lease.leaseId(), lease.revision(), lease.millis())));
-        state.formats().forEach(format -> text.add(attribute(FIRST_FORMAT_ID + format.number(), format.revision(), 0)));
+        state.formats()
+                .forEach(format -> text.add(
+                        attribute(FIRST_FORMAT_ID + format.number(), format.revision(), format.isLeaving() ? 1 : 0)));
         return text.toString();
     }
 

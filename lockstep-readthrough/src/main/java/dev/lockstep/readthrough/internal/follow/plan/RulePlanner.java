@@ -31,8 +31,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Verifies the hand-written rules of one cache. The caller presumes which rules name the rows of a key. As long as a method's loads agree,
- * or are not observed, its entries have no label, and every release shares them. Otherwise its entries are labeled with the indexes of
- * the rules that their own loads confirm, and depend on all rows of the other tables.
+ * or are not observed, its entries have no label. Otherwise its entries are labeled with the indexes of the rules that their own loads
+ * confirm, and depend on all rows of the other tables.
  */
 final class RulePlanner implements Planner {
 

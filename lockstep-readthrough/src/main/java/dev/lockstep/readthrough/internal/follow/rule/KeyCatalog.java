@@ -39,7 +39,7 @@ public record KeyCatalog(List<List<KeyKind>> kindsByRule, SortedSet<String> tena
                 .collect(Collectors.joining(" "));
     }
 
-    /** Returns null for a text of another release. */
+    /** Returns null if the text cannot be parsed. */
     public static @Nullable KeyCatalog decode(String encoded, List<Rule> rules) {
         Iterator<String> words = List.of(encoded.split(" ", -1)).iterator();
         try {

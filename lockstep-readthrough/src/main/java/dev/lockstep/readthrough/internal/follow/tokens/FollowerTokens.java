@@ -32,8 +32,8 @@ import org.jspecify.annotations.Nullable;
  * <p>For each changed row, a follower deletes the entry under the row's canonical key, a <em>row token</em> and a <em>table token</em>.
  * An entry under another spelling or prefix carries the row token. An entry whose rows are unknown carries the table token.
  *
- * <p>Entries also carry the <em>proof token</em>, which expires within the staleness bound unless a follower extends it. Its key has a hash
- * of the rules and column kinds, so only a follower that computes the same names extends it.
+ * <p>Every entry also carries the <em>proof token</em>, which expires within the staleness bound unless a follower extends it. Its key has
+ * a hash of the rules and column kinds, so only a follower that computes the same names extends it.
  */
 public final class FollowerTokens implements Tokens {
     /** A key that may mean more rows depends on the whole table. */

@@ -25,6 +25,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the gate of a process does when Redis has another history, in a database that is real. */
 class DatabaseGateIT {
@@ -175,6 +177,9 @@ class DatabaseGateIT {
                     assertThat(isClosed(newer)).isTrue();
                 }
 
+                assertThat(newer.lastKnownState().formats().getFirst().isLeaving())
+                        .isTrue();
+
                 writer.commit();
 
                 await().until(() -> !isClosed(newer));
@@ -182,16 +187,18 @@ class DatabaseGateIT {
         }
     }
 
-    @Test
-    void aWriterWhoseFormatWasRemovedClosesAllSlotsBeforeItCommits() throws Exception {
+    @ParameterizedTest
+    @ValueSource(strings = {"0:theirs:aa near9002:x:0", "0:theirs: near9001:y:1 near9002:x:0"})
+    void aWriterWhoseFormatIsRemovedOrLeavingJoinsBeforeItCommits(String text) throws Exception {
         try (DatabaseGate gate = gate()) {
-            GateSnapshot ofOthers = GateSnapshot.first(GateText.parse("0:theirs:aa near9002:x:0"), 5, 0, 0);
-            database.run("update lockstep_gate set version = 5, state = replace(state, 'near9001:', 'near9002:')");
+            database.run("update lockstep_gate set version = 5, state = '" + text + "'");
 
-            GateState state = gate.rejoinIfRemoved(ofOthers).state();
+            GateState state = gate.rejoinIfRemoved(GateSnapshot.first(GateText.parse(text), 5, 0, 0))
+                    .state();
 
             assertThat(state.epochAt(0).isClosed()).isTrue();
-            assertThat(state.formats()).extracting(RunningFormat::number).containsExactly(1, 2);
+            assertThat(state.epochAt(0).epochId()).isNotEqualTo("theirs");
+            assertThat(state.formats()).hasSize(2).noneMatch(RunningFormat::isLeaving);
         }
     }
 

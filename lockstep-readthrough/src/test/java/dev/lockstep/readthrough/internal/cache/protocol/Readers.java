@@ -275,7 +275,8 @@ record Readers(Scope scope) {
                 shown.readId(),
                 null,
                 shown.generationEntry(),
-                null);
+                null,
+                GenerationPolicy.LONG_LIVED);
         return new Reader(reading, null, null, 0, false);
     }
 
@@ -292,7 +293,8 @@ record Readers(Scope scope) {
                     shown.readId(),
                     null,
                     shown.generationEntry(),
-                    loaded);
+                    loaded,
+                    GenerationPolicy.LONG_LIVED);
             steps.to(with(world, i, reader.with(early)), "reader %s loads %s", shown.readId(), world.committed());
             return;
         }
@@ -307,7 +309,8 @@ record Readers(Scope scope) {
                         shown.readId(),
                         there,
                         shown.generationEntry(),
-                        payload);
+                        payload,
+                        GenerationPolicy.LONG_LIVED);
                 ReadState marks = same.startRefresh(0);
                 EntryReply now = seen(marks.newEntry(), place.in(world).replicationId());
                 World after =

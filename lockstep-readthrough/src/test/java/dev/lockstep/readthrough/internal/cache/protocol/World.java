@@ -391,7 +391,8 @@ record World(
                 id,
                 old.keyEntry(),
                 old.generationEntry(),
-                old.payload());
+                old.payload(),
+                GenerationPolicy.LONG_LIVED);
         return reader.with(reading, reader.key(), reader.cache());
     }
 
@@ -456,7 +457,14 @@ record World(
             return key == reader.key() && cache == reader.cache() ? reader : reader.with(old, key, cache);
         }
         ReadState reading = new ReadState(
-                old.nextStep(), old.keyEpoch(), old.generationEpoch(), old.readId(), atKey, atCache, old.payload());
+                old.nextStep(),
+                old.keyEpoch(),
+                old.generationEpoch(),
+                old.readId(),
+                atKey,
+                atCache,
+                old.payload(),
+                GenerationPolicy.LONG_LIVED);
         return reader.with(reading, key, cache);
     }
 

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.internal.database.eviction;
 
+import dev.lockstep.spring.internal.cache.ordinary.LockstepCache;
 import dev.lockstep.spring.internal.connection.KeyCommandListener;
 import dev.lockstep.spring.internal.database.group.CacheGroup;
 import java.nio.charset.StandardCharsets;
@@ -12,6 +13,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.util.PatternMatchUtils;
 
 /**
@@ -26,14 +28,13 @@ public final class TemplateDeletions implements KeyCommandListener {
 
     private static final Set<String> LOADING_METHODS = Set.of("get", "retrieve", "loadCacheValue");
     private static final List<String> CACHE_PACKAGES =
-            List.of("dev.lockstep.spring.cache.", "org.springframework.data.redis.cache.");
+            List.of(LockstepCache.class.getPackageName(), RedisCache.class.getPackageName());
 
     private final Map<CacheGroup, String> springPrefixByCache = new LinkedHashMap<>();
 
     public TemplateDeletions(Collection<CacheGroup> groups) {
         for (CacheGroup group : groups) {
-            // Null if the cache has no fixed prefix, or uses the same keys as Spring.
-            String prefix = group.rootResolver().distinctSpringPrefix();
+            String prefix = group.rootResolver().fixedSpringPrefix();
             if (prefix != null) {
                 springPrefixByCache.put(group, prefix);
             }

@@ -12,8 +12,8 @@ import org.slf4j.LoggerFactory;
  * An eviction from a database cache. Its keys are computed when it is requested, since the key prefix may depend on the thread's tenant,
  * which may have changed by the commit.
  *
- * @param namespaces the key prefixes to evict from; several during a migration between Redis key formats
- * @param keys the key in each of those formats; null to clear the namespaces
+ * @param namespaces the key prefixes to evict from
+ * @param keys null to clear the namespaces
  * @param plainEviction removes the entry of Spring's ordinary cache of the same name; null if no process reads that cache
  */
 public record Eviction(

@@ -167,7 +167,7 @@ public final class KeyResolver {
     }
 
     /** The prefix of Spring's plain keys; null if it is empty, or cannot be computed without a tenant. */
-    public @Nullable String distinctSpringPrefix() {
+    public @Nullable String fixedSpringPrefix() {
         String prefix = orElse(springFormat::prefix, "");
         return prefix.isEmpty() ? null : prefix;
     }

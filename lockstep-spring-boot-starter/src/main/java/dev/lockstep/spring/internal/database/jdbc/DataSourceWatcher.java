@@ -31,7 +31,6 @@ import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.InfrastructureProxy;
-import org.springframework.core.NativeDetector;
 import org.springframework.jdbc.core.JdbcOperations;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.core.namedparam.NamedParameterJdbcOperations;
@@ -130,9 +129,7 @@ public final class DataSourceWatcher implements BeanPostProcessor {
                 && bean.getClass() == JdbcTemplate.class
                 && AutoConfiguredBeans.contains(beans, name)) {
             DataSource pool = template.getDataSource();
-            return pool == null || NativeDetector.inNativeImage()
-                    ? bean
-                    : new WatchedTemplate(template, pool, wrap(pool));
+            return pool == null ? bean : new WatchedTemplate(template, pool, wrap(pool));
         }
         if (bean instanceof DataSourceTransactionManager transactions && transactions.getDataSource() != null) {
             transactions.setDataSource(wrap(transactions.getDataSource()));
@@ -182,8 +179,7 @@ public final class DataSourceWatcher implements BeanPostProcessor {
         // InfrastructureProxies.
         if (pool instanceof InfrastructureProxy
                 || pool instanceof SmartDataSource
-                || pool instanceof TransactionAwareDataSourceProxy
-                || NativeDetector.inNativeImage()) {
+                || pool instanceof TransactionAwareDataSourceProxy) {
             return pool;
         }
         register(pool);
