@@ -333,7 +333,9 @@ public final class DatabaseGate implements Gate, AutoCloseable {
      * processes of another format may be caching. It then joins again, which closes all slots.
      */
     public GateSnapshot rejoinIfRemoved(GateSnapshot snapshot) throws SQLException {
-        return formats.isListedIn(snapshot.state()) ? snapshot : update(GateSnapshot::state);
+        GateState state = snapshot.state();
+        // A row without formats is blank or unnumbered, and a writer may hold it: waiting for it would stall this one.
+        return state.formats().isEmpty() || formats.isListedIn(state) ? snapshot : update(GateSnapshot::state);
     }
 
     /** Disables caching for the shards of these slots, on behalf of a writer that cannot reach them. */
