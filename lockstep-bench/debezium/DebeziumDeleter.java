@@ -23,7 +23,7 @@ public final class DebeziumDeleter {
                 .notifying((events, committer) -> {
                     String[] keys = events.stream()
                             .map(event ->
-                                    event.value().key() instanceof Struct key ? "prices:" + key.get("id") : "other")
+                                    event.value().key() instanceof Struct key ? "prices:~v2:" + key.get("id") : "other")
                             .toArray(String[]::new);
                     if (keys.length > 0) {
                         redis.del(keys);

@@ -178,7 +178,7 @@ public final class FollowSpeed {
         table.updateRows(0, rows);
         long committedAtNanos = System.nanoTime();
         // the log reader keeps a few keys of its own
-        await(() -> redis.dbsize() < 100 && redis.keys("prices:[0-9]*").isEmpty());
+        await(() -> redis.dbsize() < 100 && redis.keys("prices:~v2:[0-9]*").isEmpty());
         return rows * 1e9 / (System.nanoTime() - committedAtNanos);
     }
 
@@ -187,7 +187,7 @@ public final class FollowSpeed {
     }
 
     private static String key(int id) {
-        return "prices:" + id;
+        return "prices:~v2:" + id;
     }
 
     static void await(BooleanSupplier condition) throws InterruptedException {

@@ -31,9 +31,9 @@ enum CacheKind {
         };
     }
 
-    /** The key of a row in Redis. */
+    /** The key of a row in Redis, as a {@code ReadThrough} names it. The control caches use the same. */
     static String key(String prefix, int row) {
-        return of(row).cacheName(prefix) + ":" + row;
+        return of(row).cacheName(prefix) + ":~v2:" + row;
     }
 
     String cacheName(String prefix) {
