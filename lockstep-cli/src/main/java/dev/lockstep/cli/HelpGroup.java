@@ -114,7 +114,7 @@ record HelpGroup(String heading, List<String> names) {
                         group("Sync workload", "--source --target --keys --without-psync --members"),
                         group(
                                 "Database workload",
-                                "--database-faults --database-bin --database-driver --pgpool-bin --older-release",
+                                "--database-faults --database-bin --database-driver --pgpool-bin",
                                 "--no-controls --follow"),
                         group("Repeated runs", "--campaign --out"));
             default -> List.of();

@@ -78,6 +78,7 @@ class EndpointCommandsIT {
             JsonNode status = json(Run.of("status", "--json", endpoint.uri()));
             assertThat(status.at("/shards/0/replicas/0/hidden").asBoolean()).isTrue();
             assertThat(status.at("/unkeptPromises").propertyNames()).containsExactly("REPLICA_READS");
+            assertThat(status.at("/unkeptPromises/REPLICA_READS").asString()).contains("replica");
             assertThat(status.toString()).doesNotContain("announce");
         }
     }

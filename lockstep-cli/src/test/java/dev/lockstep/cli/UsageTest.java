@@ -194,7 +194,6 @@ class UsageTest {
                 "drill --workload database --rate 100",
                 "drill --workload database --database-faults flood",
                 "drill --workload database --database-bin /bin/sh",
-                "drill --workload database --older-release /no/such.jar",
                 "drill --database-faults restart",
                 "drill --workload database --timeout 1s",
                 "drill --workload database --keys 5000",

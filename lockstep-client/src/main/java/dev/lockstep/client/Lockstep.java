@@ -267,11 +267,6 @@ public final class Lockstep implements AutoCloseable {
         return core.routes.isClosed() || Readiness.isDown(core.routes);
     }
 
-    /** Same as {@link #problem()}. */
-    public @Nullable String trouble() {
-        return problem();
-    }
-
     /**
      * A human-readable reason to suspect that this client is partitioned together with a primary that the sentinels have replaced; null
      * normally, and always without sentinels. Calls continue, and {@link #problem()} stays null, unless

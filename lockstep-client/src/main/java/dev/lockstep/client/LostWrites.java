@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * of writes that have not reached all replicas yet.
  *
  * @param shard the shard's name
- * @param history the current primary's replication ID
+ * @param replicationId the current primary's replication ID
  * @param writes the lost writes, in execution order. Writes sent in one batch share a replication position, so the whole batch is listed
  *     even if only a part was lost
  * @param forgotten how many acknowledged writes the full journal evicted before they were known to be on all replicas. Some of them may be
@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  *     had reported, or with a replication ID of unknown ancestry, or because the new primary may lack the keys of slots that had just
  *     migrated to the shard. Those writes have left the journal, so they are not listed
  */
-public record LostWrites(String shard, String history, List<Write> writes, long forgotten, boolean confirmedToo) {
+public record LostWrites(String shard, String replicationId, List<Write> writes, long forgotten, boolean confirmedToo) {
 
     /**
      * One lost write. A command with several keys is listed once for each key.
@@ -49,11 +49,6 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
 
     public LostWrites {
         writes = List.copyOf(writes);
-    }
-
-    /** Same as {@link #history()}. */
-    public String replicationId() {
-        return history;
     }
 
     /** A summary for logs: the number of writes, and the first keys. These are shortened, since a key may hold a session's ID. */

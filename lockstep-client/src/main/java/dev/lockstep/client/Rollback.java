@@ -9,12 +9,7 @@ import org.jspecify.annotations.Nullable;
  * @param shard the shard's name
  * @param session the session that saw the data; null for the views of the {@link Lockstep} itself, which count as one session
  * @param seen the replication position that the session saw; null if it was still unknown when the primary was lost
- * @param history the current primary's replication ID
+ * @param replicationId the current primary's replication ID
  */
 public record Rollback(
-        String shard, @Nullable Session session, @Nullable Position seen, String history) {
-    /** Same as {@link #history()}. */
-    public String replicationId() {
-        return history;
-    }
-}
+        String shard, @Nullable Session session, @Nullable Position seen, String replicationId) {}

@@ -78,11 +78,6 @@ public final class Tracked<V> {
         return position == null ? null : position.replicationId();
     }
 
-    /** Same as {@link #replicationId()}. */
-    public @Nullable String history() {
-        return replicationId();
-    }
-
     /**
      * Whether the cache may return the value now.
      *

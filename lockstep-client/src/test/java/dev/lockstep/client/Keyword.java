@@ -5,11 +5,6 @@ import java.nio.charset.StandardCharsets;
 
 /** A command name that Lettuce need not know. */
 record Keyword(String text) implements ProtocolKeyword {
-    @Override
-    @SuppressWarnings("deprecation") // abstract in Lettuce 6.3 and 6.4
-    public String name() {
-        return toString();
-    }
 
     @Override
     public byte[] getBytes() {

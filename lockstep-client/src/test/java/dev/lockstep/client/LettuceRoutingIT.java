@@ -102,8 +102,6 @@ class LettuceRoutingIT {
                         .filter(api -> api.getName().equals(method.getName())
                                 && Arrays.equals(api.getParameterTypes(), method.getParameterTypes()))
                         .limit(1))
-                // Lettuce 6.3 overrides these only to send their read-only variants.
-                .filter(method -> !method.getName().startsWith("georadius"))
                 // Lettuce sends all search commands to any one node, so those that take only text stand for the others.
                 .filter(method -> !method.getName().startsWith("ft")
                         || Stream.of(method.getParameterTypes()).allMatch(type -> type.isInstance("")));
@@ -201,10 +199,10 @@ class LettuceRoutingIT {
                 type.getMethod("ex", Duration.class)
                         .invoke(type.getConstructor().newInstance(), Duration.ofHours(1));
             case "List" -> {
-                // Not a JsonValue, which the lambda's signature would name: Lettuce 6.3 lacks it.
-                Object one = implement(JsonValue.class, (self, called, arguments) -> ByteBuffer.wrap(new byte[] {'1'}));
+                JsonValue one =
+                        implement(JsonValue.class, (self, called, arguments) -> ByteBuffer.wrap(new byte[] {'1'}));
                 yield KEYS.stream()
-                        .<Object>map(key -> new JsonMsetArgs<>(key, JsonPath.ROOT_PATH, (JsonValue) one))
+                        .<Object>map(key -> new JsonMsetArgs<>(key, JsonPath.ROOT_PATH, one))
                         .toList();
             }
             case "KeyStreamingChannel", "KeyValueStreamingChannel" ->

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.extension.InvocationInterceptor;
 import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
 
 /**
- * Runs every test on a virtual thread, which needs Java 21, except those tagged {@link #NOT_FOR_THEM}. JUnit takes it up where
+ * Runs every test on a virtual thread, except those tagged {@link #NOT_FOR_THEM}. JUnit takes it up where
  * extensions are detected by themselves, as {@code .ci/parts/frameworks} has it; else tests run as usual.
  */
 public final class VirtualCallers implements InvocationInterceptor {
@@ -43,16 +43,11 @@ public final class VirtualCallers implements InvocationInterceptor {
                 throw new CompletionException(e);
             }
         });
-        start(running);
+        Thread.startVirtualThread(running);
         try {
             running.get();
         } catch (ExecutionException e) {
             throw e.getCause();
         }
-    }
-
-    static void start(Runnable action) throws ReflectiveOperationException {
-        // By its name, since the tests are compiled for Java 17
-        Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, action);
     }
 }

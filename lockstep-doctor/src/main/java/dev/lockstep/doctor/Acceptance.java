@@ -9,7 +9,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The user's suppression of a known {@link Finding}, as given with {@code --accept}. The finding stays visible, but raises
+ * The user's suppression of a known {@link Finding}, as given with {@code --accept}. The finding stays visible, but raises
  * no alarm and fails no check.
  *
  * @param name the monitored deployment, copy or backup; null for all

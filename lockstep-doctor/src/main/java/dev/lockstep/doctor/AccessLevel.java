@@ -60,7 +60,7 @@ enum AccessLevel {
         String adminOptions =
                 " --user \"${REDIS_ADMIN:-" + (RedisCli.quoted(user).equals(user) ? user : "default") + "}\""
                         + cli.nodeOptions().substring(userOption.length());
-        // The released Trials.Fix and Finding hold their commands only as text, so these are rewritten by pattern.
+        // A server's commands are built before the ACLs of all servers are known, so they are rewritten by pattern.
         Pattern call = Pattern.compile(
                 "(redis-cli (?:--cluster fix \\S+|--cluster add-node \\S+ \\S+ --cluster-slave|-h \\S+ -p \\d+))"
                         + Pattern.quote(cli.nodeOptions()));

@@ -12,7 +12,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The health of one backup folder. The caller reads the folder, and this type derives the findings. A "moment" is a point
+ * The health of one backup folder. The caller reads the folder, and this type derives the findings. A "moment" is a point
  * in time to which the backup can be restored; it is "sound" if its files are intact.
  *
  * @param deployment whose data it holds; null if the folder is not a backup, or cannot be read
@@ -45,19 +45,6 @@ public record BackupReport(
     /** How far in the future a backup's time may lie before it is reported. */
     private static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(5);
 
-    /** For a backup without an upload. */
-    public BackupReport(
-            String folder,
-            @Nullable String deployment,
-            @Nullable Instant oldest,
-            @Nullable Instant latest,
-            @Nullable Long ageSeconds,
-            @Nullable Long bytes,
-            @Nullable Integer gaps,
-            List<Finding> findings) {
-        this(folder, deployment, oldest, latest, ageSeconds, bytes, gaps, findings, null);
-    }
-
     /**
      * The progress of the user's program that uploads the backup.
      *
@@ -74,18 +61,7 @@ public record BackupReport(
             @Nullable Instant reaches,
             @Nullable Instant failingSince,
             @Nullable String failure,
-            @Nullable Message failureMessage) {
-
-        /** With an error that cannot be translated. */
-        public Upload(
-                Instant since,
-                long lagSeconds,
-                @Nullable Instant reaches,
-                @Nullable Instant failingSince,
-                @Nullable String failure) {
-            this(since, lagSeconds, reaches, failingSince, failure, failure == null ? null : Message.verbatim(failure));
-        }
-    }
+            @Nullable Message failureMessage) {}
 
     /**
      * The facts of a folder that is a backup.
@@ -100,26 +76,7 @@ public record BackupReport(
             long bytes,
             int gaps,
             List<String> damage,
-            List<Message> damageMessages) {
-
-        /** With sentences that cannot be translated. */
-        public Content(
-                String deployment,
-                @Nullable Instant oldest,
-                @Nullable Instant latest,
-                long bytes,
-                int gaps,
-                List<String> damage) {
-            this(
-                    deployment,
-                    oldest,
-                    latest,
-                    bytes,
-                    gaps,
-                    damage,
-                    damage.stream().map(Message::verbatim).toList());
-        }
-    }
+            List<Message> damageMessages) {}
 
     /** A copy with these findings instead. */
     public BackupReport withFindings(List<Finding> others) {
@@ -131,11 +88,6 @@ public record BackupReport(
      *
      * @param reason as the backup's file {@code .stale} stores it: one sentence with the observation, followed by the advice
      */
-    public BackupReport asStale(String reason) {
-        return asStale(Message.verbatim(reason));
-    }
-
-    /** As above, with a reason that can be translated. */
     public BackupReport asStale(Message reason) {
         List<Finding> all = new ArrayList<>(findings);
         all.add(finding(
@@ -247,11 +199,6 @@ public record BackupReport(
     }
 
     /** The folder may hold a backup, but the caller cannot tell. */
-    public static BackupReport unreadable(String folder, String reason) {
-        return unreadable(folder, Message.verbatim(reason));
-    }
-
-    /** As above, with a reason that can be translated. */
     public static BackupReport unreadable(String folder, Message reason) {
         return emptyReport(
                 folder,
@@ -264,7 +211,7 @@ public record BackupReport(
     }
 
     private static BackupReport emptyReport(String folder, Finding reason) {
-        return new BackupReport(folder, null, null, null, null, null, null, List.of(reason));
+        return new BackupReport(folder, null, null, null, null, null, null, List.of(reason), null);
     }
 
     private static Finding noBackupFinding(String folder, Message observed, Message fix) {

@@ -72,8 +72,8 @@ final class ConsistencyRules {
     }
 
     private static Message describeRefusals(ShardServers shard, Server successor, Trials.Logins logins) {
-        Message refusals = Message.join(
-                Separator.SEMICOLON, logins.refusalMessages().getOrDefault(successor.address(), List.of()));
+        Message refusals =
+                Message.join(Separator.SEMICOLON, logins.refusals().getOrDefault(successor.address(), List.of()));
         return successor.equals(shard.primary())
                 ? Message.of("doctor.passwords-differ", successor.where(), refusals)
                 : Message.of("doctor.passwords-differ.if-promoted", successor.where(), refusals);

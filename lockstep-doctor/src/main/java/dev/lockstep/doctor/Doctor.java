@@ -7,7 +7,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * <b>Internal:</b> Examines a deployment as it is now: what a failover would lose, whether one can succeed, and what is about to break.
+ * Examines a deployment as it is now: what a failover would lose, whether one can succeed, and what is about to break.
  *
  * <pre>{@code
  * Report report = Doctor.examine(Deployment.parse("redis-sentinel://10.0.0.1:26379#mymaster"));

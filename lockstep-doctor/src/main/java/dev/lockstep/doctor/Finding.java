@@ -4,7 +4,7 @@ import dev.lockstep.topology.Message;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> A problem that a health check has found, with its impact and its fix.
+ * A problem that a health check has found, with its impact and its fix.
  *
  * @param code identifies the rule, such as {@code no-replica}; stable across releases
  * @param where the display name of what is affected: a server, a shard or {@code the deployment}
@@ -35,33 +35,6 @@ public record Finding(
      * @param fix lines, of which the first is a summary that makes sense alone
      */
     public record Text(Message where, Message problem, Message risk, Message fix) {}
-
-    /** A finding whose texts cannot be translated. */
-    public Finding(
-            String code,
-            Severity severity,
-            String where,
-            @Nullable String shard,
-            @Nullable String server,
-            String seen,
-            String matters,
-            String cure) {
-        this(
-                code,
-                severity,
-                where,
-                shard,
-                server,
-                seen,
-                matters,
-                cure,
-                new Text(
-                        Message.verbatim(where),
-                        Message.verbatim(seen),
-                        Message.verbatim(matters),
-                        Message.verbatim(cure)),
-                false);
-    }
 
     /** A finding with the English of these texts. */
     public static Finding of(

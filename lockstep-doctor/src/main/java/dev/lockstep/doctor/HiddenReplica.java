@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> A replica behind a standalone endpoint, such as a managed service, that its primary lists under an internal address
+ * A replica behind a standalone endpoint, such as a managed service, that its primary lists under an internal address
  * which this process cannot reach. Clients need not reach it, so that is not a fault. In a Sentinel group or a cluster it would be: clients
  * must reach the server once it is promoted.
  *

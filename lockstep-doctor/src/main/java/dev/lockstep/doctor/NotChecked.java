@@ -3,7 +3,7 @@ package dev.lockstep.doctor;
 import dev.lockstep.topology.Message;
 
 /**
- * <b>Internal:</b> A health check rule that could not be evaluated for a server.
+ * A health check rule that could not be evaluated for a server.
  *
  * @param code the rule's code, such as {@code no-replica}
  * @param where the server
@@ -12,12 +12,7 @@ import dev.lockstep.topology.Message;
  */
 public record NotChecked(String code, String where, String why, Message whyMessage) {
 
-    /** With a reason that cannot be translated. */
-    public NotChecked(String code, String where, String why) {
-        this(code, where, why, Message.verbatim(why));
-    }
-
-    NotChecked(String code, String where, Message why) {
+    public NotChecked(String code, String where, Message why) {
         this(code, where, why.toString(), why);
     }
 }

@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> Watches one deployment's topology, and runs the doctor's health checks on demand, as often as every second. All queries
+ * Watches one deployment's topology, and runs the doctor's health checks on demand, as often as every second. All queries
  * are read-only, and checks for which the user lacks permission are skipped.
  *
  * <p>A check collects facts (the servers' replies), and evaluates rules on them, which yield findings. <em>State rules</em> find current
@@ -200,11 +200,6 @@ public final class Observation implements AutoCloseable {
      * The findings about the configuration, which a snapshot omits. Takes a second. It tests no logins, since repeated rejections would
      * fill the servers' {@code ACL LOG}.
      */
-    public List<Finding> setUpFindings() {
-        return setUpReport().findings();
-    }
-
-    /** As {@link #setUpFindings}, but also lists the rules that could not be checked. */
     public Report setUpReport() {
         // Two samples of INFO are needed to measure write rates.
         ObservedFacts first = collector.collect(Set.of(Query.INFO), /* thorough= */ false, System.nanoTime());

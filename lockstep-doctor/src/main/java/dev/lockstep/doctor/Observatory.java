@@ -9,7 +9,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> Creates long-running {@link Observation}s (health checks of one deployment each) that share their threads. Closing it
+ * Creates long-running {@link Observation}s (health checks of one deployment each) that share their threads. Closing it
  * ends them all.
  */
 public final class Observatory implements AutoCloseable {
@@ -18,12 +18,7 @@ public final class Observatory implements AutoCloseable {
     private final NetworkThreads threads = NetworkThreads.start(Observation.THREADS, certificates);
     private final TopologyMonitor monitor = new TopologyMonitor(threads);
 
-    /** Begins to observe a deployment, as {@link TopologyMonitor#watch} describes. */
-    public Observation observe(Deployment deployment, Consumer<NodeReport> reports) {
-        return observe(deployment, reports, null);
-    }
-
-    /** As {@link #observe(Deployment, Consumer)}, and also polls each primary's key counts. */
+    /** Begins to observe a deployment, as {@link TopologyMonitor#watch} describes, and polls each primary's key counts for the listener. */
     public Observation observe(
             Deployment deployment, Consumer<NodeReport> reports, @Nullable DataListener dataListener) {
         return new Observation(deployment, monitor.watch(deployment, reports, dataListener), certificates);

@@ -1,12 +1,13 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Promise;
 import java.util.List;
 import java.util.Map;
 
 /**
- * <b>Internal:</b> The result of the doctor's health check of one deployment.
+ * The result of the doctor's health check of one deployment.
  *
  * @param deployment its URI, passwords masked
  * @param servers how many servers replied, sentinels included
@@ -19,12 +20,7 @@ public record Report(
         int servers,
         List<Finding> findings,
         List<NotChecked> notChecked,
-        Map<Promise, String> unkeptPromises) {
-
-    /** For a deployment where all client guarantees hold. */
-    public Report(String deployment, int servers, List<Finding> findings, List<NotChecked> notChecked) {
-        this(deployment, servers, findings, notChecked, Map.of());
-    }
+        Map<Promise, Message> unkeptPromises) {
 
     /** @param given the deployment as the user named it */
     static Report of(Deployment given, List<Rule> rules, ObservedFacts facts, List<Finding> findings) {
@@ -40,6 +36,6 @@ public record Report(
                 answered,
                 withAdminCommands,
                 UncheckedRules.of(rules, facts),
-                facts.topology().unkeptPromises());
+                facts.topology().unkeptPromiseMessages());
     }
 }

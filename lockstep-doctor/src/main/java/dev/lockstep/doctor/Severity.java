@@ -2,7 +2,7 @@ package dev.lockstep.doctor;
 
 import java.util.List;
 
-/** <b>Internal:</b> How bad a finding is. */
+/** How bad a finding is. */
 public enum Severity {
     /** Worth knowing; nothing to do about it. */
     NOTE,

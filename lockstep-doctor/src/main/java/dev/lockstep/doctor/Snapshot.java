@@ -6,7 +6,7 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * <b>Internal:</b> A deployment's topology and current problems at one moment.
+ * A deployment's topology and current problems at one moment.
  *
  * @param topology the watcher's topology; a primary that was down before the watcher started is listed as the primary too
  * @param findings what is wrong now, the worst first
@@ -19,20 +19,4 @@ public record Snapshot(
         List<SentinelView> sentinels,
         List<Finding> findings,
         List<NotChecked> notChecked,
-        List<Finding> notes) {
-
-    /** Without notes. */
-    public Snapshot(
-            Instant at,
-            Topology topology,
-            List<SentinelView> sentinels,
-            List<Finding> findings,
-            List<NotChecked> notChecked) {
-        this(at, topology, sentinels, findings, notChecked, List.of());
-    }
-
-    /** Of a deployment where everything was checked. */
-    public Snapshot(Instant at, Topology topology, List<SentinelView> sentinels, List<Finding> findings) {
-        this(at, topology, sentinels, findings, List.of());
-    }
-}
+        List<Finding> notes) {}

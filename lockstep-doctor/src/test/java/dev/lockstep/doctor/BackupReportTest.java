@@ -2,6 +2,7 @@ package dev.lockstep.doctor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.topology.Message;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -19,7 +20,7 @@ class BackupReportTest {
     private static BackupReport report(Instant latest, BackupReport.Upload upload) {
         return BackupReport.of(
                 "/b",
-                new BackupReport.Content("redis://a", ago(999), latest, 1, 0, List.of()),
+                new BackupReport.Content("redis://a", ago(999), latest, 1, 0, List.of(), List.of()),
                 upload,
                 Duration.ofMinutes(10),
                 NOW);
@@ -38,7 +39,12 @@ class BackupReportTest {
         BackupReport report = report(
                 NOW,
                 new BackupReport.Upload(
-                        ago(since), 3_600, ago(reaches), ago(failing), failing == null ? null : "it failed"));
+                        ago(since),
+                        3_600,
+                        ago(reaches),
+                        ago(failing),
+                        failing == null ? null : "it failed",
+                        failing == null ? null : Message.verbatim("it failed")));
 
         assertThat(report.findings())
                 .extracting(Finding::code)

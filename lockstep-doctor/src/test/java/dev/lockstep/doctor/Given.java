@@ -135,7 +135,8 @@ final class Given {
                 why,
                 null,
                 true,
-                ProblemCause.CONNECTION_REFUSED);
+                ProblemCause.CONNECTION_REFUSED,
+                Message.verbatim(why));
         QueryStatus nothing = QueryStatus.allFailed(answers(node).where(), Message.verbatim(why));
         return Server.withoutReplies(node, cli, nothing);
     }
@@ -212,8 +213,17 @@ final class Given {
         NodeAddress primaryNamed = new NodeAddress(named, 6379);
         Map<String, String> usual = Map.of(
                 "name", "mymaster", "ip", named, "port", "6379", "quorum", "2", "down-after-milliseconds", "5000");
-        SentinelView view =
-                new SentinelView(address, problem == null, problem, primaryNamed, 1, flags, replicas.size(), others);
+        SentinelView view = new SentinelView(
+                address,
+                problem == null,
+                problem,
+                primaryNamed,
+                1,
+                flags,
+                replicas.size(),
+                others,
+                true,
+                problem == null ? null : Message.verbatim(problem));
         Location where = Location.ofSentinel(address);
         QueryStatus answers = problem == null
                 ? new QueryStatus(where, Map.of())

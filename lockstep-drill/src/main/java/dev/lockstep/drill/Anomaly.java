@@ -1,10 +1,8 @@
 package dev.lockstep.drill;
 
 /**
- * <b>Internal:</b> A kind of consistency or availability violation that a drill (a fault-injection test) can detect in a client. One
+ * A kind of consistency or availability violation that a drill (a fault-injection test) can detect in a client. One
  * occurrence makes the verdict INVALID.
- *
- * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
 public enum Anomaly {
     OWN_WRITE_NOT_READ("read-your-writes violation", "A session read a value older than its own last write."),

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * <b>Internal:</b> The result of a database drill (a fault-injection test) for one caching strategy.
+ * The result of a database drill (a fault-injection test) for one caching strategy.
  *
  * @param name the strategy's name, such as {@code never older}
  * @param isControl whether the cache runs only for comparison
@@ -52,31 +52,6 @@ public record CacheResult(
             long nearHits,
             long refreshes,
             long refused) {
-
-        /** Creates statistics in which {@code excused}, {@code nearHits}, {@code refreshes} and {@code refused} are 0. */
-        public Figures(
-                long reads,
-                double hits,
-                double calmHits,
-                long commits,
-                Map<String, Long> failures,
-                long allowed,
-                Part part,
-                long fromReplica) {
-            this(reads, hits, calmHits, commits, failures, allowed, part, fromReplica, 0, 0, 0, 0);
-        }
-
-        /** Creates statistics in which {@code fromReplica} and all later components are 0. */
-        public Figures(
-                long reads,
-                double hits,
-                double calmHits,
-                long commits,
-                Map<String, Long> failures,
-                long allowed,
-                Part part) {
-            this(reads, hits, calmHits, commits, failures, allowed, part, 0);
-        }
 
         public Figures {
             failures = Map.copyOf(failures);

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * <b>Internal:</b> The result of a drill (a fault-injection test) for one client.
+ * The result of a drill (a fault-injection test) for one client.
  *
  * @param name the client's name, such as {@code Lockstep}
  * @param settings the client's non-default settings, one line each
@@ -27,17 +27,6 @@ public record ClientResult(
         settings = List.copyOf(settings);
         findings = List.copyOf(findings);
         notJudged = Collections.unmodifiableMap(new TreeMap<>(notJudged));
-    }
-
-    /** Creates the result of a client that supports every guarantee. */
-    public ClientResult(
-            String name,
-            List<String> settings,
-            Verdict verdict,
-            List<Finding> findings,
-            Figures figures,
-            Throughput throughput) {
-        this(name, settings, verdict, findings, figures, throughput, Map.of());
     }
 
     /** The total number of violations. */

@@ -3,7 +3,7 @@ package dev.lockstep.drill;
 import dev.lockstep.drill.internal.copy.CopyExecution;
 
 /**
- * <b>Internal:</b> A drill (fault-injection test) of {@code sync}, which copies one Redis deployment to another. A writer keeps writing to
+ * A drill (fault-injection test) of {@code sync}, which copies one Redis deployment to another. A writer keeps writing to
  * the source, while the copier process is killed repeatedly and faults are injected into both sides. The seed determines the network
  * latency between the copier and each side. At the end the drill requests a cut-over, and independent checks compare source and target.
  *

@@ -12,7 +12,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The settings of a copy drill: the fault-injection test of {@code sync}, which copies one Redis deployment to another.
+ * The settings of a copy drill: the fault-injection test of {@code sync}, which copies one Redis deployment to another.
  * Equal settings produce the same fault schedule and the same writes.
  *
  * <p>By default, one process copies by PSYNC, and the topologies and faults can be chosen. In the two variants, {@link #withoutPsync} and
@@ -46,11 +46,7 @@ public record CopyDrillSettings(
     private static final int DEFAULT_RATE_WITHOUT_PSYNC = 2_000;
     private static final int DEFAULT_KEYS = 20_000;
 
-    /**
-     * A kind of deployment that is copied from or to.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** A kind of deployment that is copied from or to. */
     public enum Kind {
         /** One server, which comes back with its data when it was killed. */
         STANDALONE,
@@ -77,11 +73,7 @@ public record CopyDrillSettings(
         }
     }
 
-    /**
-     * How a source that refuses PSYNC reports changed keys.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** How a source that refuses PSYNC reports changed keys. */
     public enum Changes {
         /** By CLIENT TRACKING. */
         TRACKING,
@@ -106,33 +98,6 @@ public record CopyDrillSettings(
                     List.of(values()),
                     "Invalid value '" + id + "' for --without-psync: expected tracking, events or none");
         }
-    }
-
-    /** The settings for a source that allows PSYNC. */
-    public CopyDrillSettings(
-            @Nullable Kind source,
-            @Nullable Kind target,
-            long seed,
-            Duration duration,
-            Set<CopyFault> faults,
-            int rate,
-            int keys,
-            @Nullable Path serverBin) {
-        this(source, target, seed, duration, faults, rate, keys, serverBin, null);
-    }
-
-    /** The settings for a copy of one process. */
-    public CopyDrillSettings(
-            @Nullable Kind source,
-            @Nullable Kind target,
-            long seed,
-            Duration duration,
-            Set<CopyFault> faults,
-            int rate,
-            int keys,
-            @Nullable Path serverBin,
-            @Nullable Changes changes) {
-        this(source, target, seed, duration, faults, rate, keys, serverBin, changes, 1);
     }
 
     public CopyDrillSettings {
@@ -189,7 +154,7 @@ public record CopyDrillSettings(
     /** Returns settings for 40 s of the default faults, with topologies chosen by the seed. */
     public static CopyDrillSettings random(long seed) {
         return new CopyDrillSettings(
-                null, null, seed, DEFAULT_DURATION, CopyFault.defaults(), DEFAULT_RATE, DEFAULT_KEYS, null);
+                null, null, seed, DEFAULT_DURATION, CopyFault.defaults(), DEFAULT_RATE, DEFAULT_KEYS, null, null, 1);
     }
 
     /** Returns these settings with another seed. */

@@ -5,11 +5,9 @@ import java.util.EnumSet;
 import java.util.Set;
 
 /**
- * <b>Internal:</b> A kind of fault in a copy drill, the fault-injection test of {@code sync}. Its id is its name in lower case with dashes,
+ * A kind of fault in a copy drill, the fault-injection test of {@code sync}. Its id is its name in lower case with dashes,
  * such as {@code kill-copier}. The <em>copier</em> is the process that copies, and its <em>spool</em> is its on-disk buffer. A
  * <em>member</em> is one of several copiers that share a copy.
- *
- * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
 public enum CopyFault {
     // Each constant has a row in CopyFaultTable. Plans depend on the order of these, so add a new one at the end.

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * <b>Internal:</b> Renders the result of a copy drill (the fault-injection test of {@code sync}) as a self-contained HTML page with light
+ * Renders the result of a copy drill (the fault-injection test of {@code sync}) as a self-contained HTML page with light
  * and dark themes.
  *
  * <p>In the page's wording, a <em>copier</em> is a process that copies, a <em>judge</em> is an independent check of the copy, the

@@ -16,7 +16,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The result of one copy drill, the fault-injection test of {@code sync}. {@link CopyReport} renders it. A <em>copier</em>
+ * The result of one copy drill, the fault-injection test of {@code sync}. {@link CopyReport} renders it. A <em>copier</em>
  * is a process that copies, and a <em>judge</em> is one of the independent checks of the copy.
  *
  * @param source the topology of the source
@@ -137,37 +137,6 @@ public record CopyResult(
         restarts = List.copyOf(restarts);
         samples = List.copyOf(samples);
         findings = List.copyOf(findings);
-    }
-
-    /** Creates the result of a drill without added latency and without a cut-over. */
-    public CopyResult(
-            CopyDrillSettings settings,
-            CopyDrillSettings.Kind source,
-            CopyDrillSettings.Kind target,
-            long lengthNanos,
-            List<String> servers,
-            List<Struck> struck,
-            List<Kill> kills,
-            List<String> restarts,
-            List<Sample> samples,
-            Figures figures,
-            List<Judged> findings,
-            Verdict verdict) {
-        this(
-                settings,
-                source,
-                target,
-                lengthNanos,
-                servers,
-                struck,
-                kills,
-                restarts,
-                samples,
-                figures,
-                findings,
-                verdict,
-                new Distances(Duration.ZERO, Duration.ZERO),
-                null);
     }
 
     /** How many copiers were killed while a snapshot was being copied. */

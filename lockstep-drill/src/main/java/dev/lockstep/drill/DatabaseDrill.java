@@ -3,7 +3,7 @@ package dev.lockstep.drill;
 import dev.lockstep.drill.internal.database.DatabaseExecution;
 
 /**
- * <b>Internal:</b> A drill (fault-injection test) of database caches, in which the database, the Redis servers and the application's
+ * A drill (fault-injection test) of database caches, in which the database, the Redis servers and the application's
  * processes fail. Four caches run at once: two of Lockstep's, and two conventional ones for comparison. The drill checks whether each cache
  * stayed consistent with the database, and whether writers recovered after the faults. The recovery time is only measured.
  *

@@ -12,7 +12,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The settings of a database drill, the fault-injection test of database caches. Equal settings produce the same fault
+ * The settings of a database drill, the fault-injection test of database caches. Equal settings produce the same fault
  * schedule and the same workload, whose size is fixed.
  *
  * @param topology the Redis topology
@@ -70,15 +70,10 @@ public record DatabaseDrillSettings(
         faults = EnumSet.copyOf(faults);
     }
 
-    /** Creates settings for PostgreSQL, with the default database faults. */
-    public DatabaseDrillSettings(
-            Topology topology, long seed, Duration duration, Set<FaultKind> faults, @Nullable Path serverBin) {
-        this(topology, seed, duration, faults, serverBin, DatabaseSetup.USUAL);
-    }
-
     /** Returns settings for 30 s of the default faults, drawn from a seed. */
     public static DatabaseDrillSettings random(Topology topology, long seed) {
-        return new DatabaseDrillSettings(topology, seed, DEFAULT_DURATION, defaultFaults(topology), null);
+        return new DatabaseDrillSettings(
+                topology, seed, DEFAULT_DURATION, defaultFaults(topology), null, DatabaseSetup.USUAL);
     }
 
     private static Set<FaultKind> defaultFaults(Topology topology) {
@@ -129,8 +124,7 @@ public record DatabaseDrillSettings(
                         EnumIds.list((database.follow() ? DatabaseSetup.FOLLOWED : DatabaseSetup.USUAL).faults()))
                 .option("--database-bin", database.databaseBin())
                 .option("--database-driver", database.driver())
-                .option("--pgpool-bin", database.pgpoolBin())
-                .option("--older-release", database.olderRelease());
+                .option("--pgpool-bin", database.pgpoolBin());
         command = database.follow() ? command.flag("--follow") : command;
         return (database.controls() ? command : command.flag("--no-controls")).toString();
     }

@@ -6,10 +6,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * <b>Internal:</b> A kind of fault that a database drill injects into the database or into a <em>pod</em> (an application process that uses
+ * A kind of fault that a database drill injects into the database or into a <em>pod</em> (an application process that uses
  * the caches). A <em>followed</em> cache is invalidated by <em>followers</em>: pods that read the database's replication log.
- *
- * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
 public enum DatabaseFault {
     // Each constant has a row in DatabaseFaultTable. Plans depend on the order of these, so add a new one at the end.

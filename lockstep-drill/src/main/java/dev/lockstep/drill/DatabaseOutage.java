@@ -6,7 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /**
- * <b>Internal:</b> One database fault in a drill, and when the writer threads recovered from it. Times are nanoseconds since the drill's
+ * One database fault in a drill, and when the writer threads recovered from it. Times are nanoseconds since the drill's
  * first call, or {@link #NEVER}.
  *
  * @param fromNanos when the fault began

@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * <b>Internal:</b> Renders the result of a database drill (the fault-injection test of database caches) as a self-contained HTML page with
+ * Renders the result of a database drill (the fault-injection test of database caches) as a self-contained HTML page with
  * light and dark themes.
  *
  * <p>In the page's wording, <em>old</em> means stale, a <em>pod</em> is an application process, and a <em>control</em> is a conventional

@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * <b>Internal:</b> The result of one database drill, the fault-injection test of database caches. {@link DatabaseReport} renders it.
+ * The result of one database drill, the fault-injection test of database caches. {@link DatabaseReport} renders it.
  *
  * @param lengthNanos the time from the first call to the last
  * @param servers the servers and their non-default settings, one line each
@@ -49,33 +49,6 @@ public record DatabaseResult(
         caches = List.copyOf(caches);
         outages = List.copyOf(outages);
         podFaults = List.copyOf(podFaults);
-    }
-
-    /** Creates a result without pod faults. */
-    public DatabaseResult(
-            DatabaseDrillSettings settings,
-            long lengthNanos,
-            List<String> servers,
-            List<String> load,
-            int failovers,
-            List<FaultWindow> faults,
-            List<NodeLane> nodes,
-            List<CacheResult> caches,
-            List<DatabaseOutage> outages) {
-        this(settings, lengthNanos, servers, load, failovers, faults, nodes, caches, outages, List.of());
-    }
-
-    /** Creates a result without database faults or pod faults. */
-    public DatabaseResult(
-            DatabaseDrillSettings settings,
-            long lengthNanos,
-            List<String> servers,
-            List<String> load,
-            int failovers,
-            List<FaultWindow> faults,
-            List<NodeLane> nodes,
-            List<CacheResult> caches) {
-        this(settings, lengthNanos, servers, load, failovers, faults, nodes, caches, List.of());
     }
 
     private List<CacheResult> lockstepCaches() {
@@ -164,11 +137,6 @@ public record DatabaseResult(
                 .map(kind -> kind.formatCount(violationCount(cache, kind)))
                 .collect(Collectors.joining(", "));
         return summary.isEmpty() ? "no stale data" : summary;
-    }
-
-    /** The result as rows of a table, the verdicts first: a cell for each cache. */
-    public List<VerdictTable.Row> rows() {
-        return table().rows();
     }
 
     /**

@@ -7,15 +7,13 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The database part of a database drill's settings: the server to start, the faults of the database and of the pods
+ * The database part of a database drill's settings: the server to start, the faults of the database and of the pods
  * (application processes), and the caches to run.
  *
  * @param faults the faults to inject; may be empty
  * @param databaseBin the MariaDB or MySQL server binary; null for the bundled PostgreSQL
  * @param driver the jar of its JDBC driver; null if that is on the class path
  * @param pgpoolBin the Pgpool-II to run in front of PostgreSQL; null for none
- * @param olderRelease the {@code lockstep.jar} of an older release, which then creates the tables and runs Lockstep's caches in one of the
- *     two pods; null for none
  * @param controls whether conventional cache-aside strategies also run, for comparison
  * @param follow whether Lockstep's cache is invalidated by following the database's replication log, instead of by its writers
  */
@@ -24,7 +22,7 @@ public record DatabaseSetup(
         @Nullable Path databaseBin,
         @Nullable Path driver,
         @Nullable Path pgpoolBin,
-        @Nullable Path olderRelease,
+
         boolean controls,
         boolean follow) {
 
@@ -41,21 +39,15 @@ public record DatabaseSetup(
             null,
             null,
             null,
-            null,
-            true);
+            true,
+            false);
 
     /**
      * Like {@link #USUAL}, but with {@code follow} set, and with the faults that affect reading the replication log. This set of faults
      * never changes either.
      */
     public static final DatabaseSetup FOLLOWED = new DatabaseSetup(
-            EnumSet.range(DatabaseFault.END_CONNECTIONS, DatabaseFault.CUT_FOLLOWERS),
-            null,
-            null,
-            null,
-            null,
-            true,
-            true);
+            EnumSet.range(DatabaseFault.END_CONNECTIONS, DatabaseFault.CUT_FOLLOWERS), null, null, null, true, true);
 
     public DatabaseSetup {
         DrillSettings.require(
@@ -76,28 +68,14 @@ public record DatabaseSetup(
                 pgpoolBin == null || !(follow || faults.contains(DatabaseFault.WAITING_REPLICA)),
                 "--pgpool-bin cannot be combined with --follow or with fault 'waiting-replica'."
                         + " Both need a direct database connection");
-        DrillSettings.require(
-                olderRelease == null || !follow,
-                "--older-release cannot be combined with --follow; remove one of them");
         if (follow && driver != null) {
             BinlogJars.findNextTo(driver); // fails before any server starts
         }
         faults = Set.copyOf(faults);
     }
 
-    /** Creates a setup whose caches are invalidated by their writers. */
-    public DatabaseSetup(
-            Set<DatabaseFault> faults,
-            @Nullable Path databaseBin,
-            @Nullable Path driver,
-            @Nullable Path pgpoolBin,
-            @Nullable Path olderRelease,
-            boolean controls) {
-        this(faults, databaseBin, driver, pgpoolBin, olderRelease, controls, false);
-    }
-
     /** Returns a copy with other faults. */
     public DatabaseSetup withFaults(Set<DatabaseFault> others) {
-        return new DatabaseSetup(others, databaseBin, driver, pgpoolBin, olderRelease, controls, follow);
+        return new DatabaseSetup(others, databaseBin, driver, pgpoolBin, controls, follow);
     }
 }

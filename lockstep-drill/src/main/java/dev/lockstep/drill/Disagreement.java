@@ -4,10 +4,8 @@ import dev.lockstep.drill.internal.report.Formats;
 import java.util.List;
 
 /**
- * <b>Internal:</b> A kind of inconsistency between a cache and its database. One occurrence that the cache's consistency level forbids
+ * A kind of inconsistency between a cache and its database. One occurrence that the cache's consistency level forbids
  * makes a drill's verdict INVALID.
- *
- * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
 public enum Disagreement {
     OLD_READ("stale reads", "stale read", "A read missed a commit that had completed before the read started."),

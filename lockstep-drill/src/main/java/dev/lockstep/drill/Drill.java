@@ -4,7 +4,7 @@ import dev.lockstep.drill.internal.client.ClientExecution;
 import dev.lockstep.drill.internal.faults.GuardScript;
 
 /**
- * <b>Internal:</b> A fault-injection test of the client. It runs Lockstep and a control (plain Lettuce, for comparison) together on real
+ * A fault-injection test of the client. It runs Lockstep and a control (plain Lettuce, for comparison) together on real
  * servers, injects faults, and ends with a verdict.
  *
  * <pre>{@code

@@ -4,7 +4,7 @@ import dev.lockstep.drill.internal.faults.EndpointModel;
 import dev.lockstep.local.EndpointKind;
 
 /**
- * <b>Internal:</b> Selects the simulated managed service or proxy through which a drill's clients connect. The models are based on
+ * Selects the simulated managed service or proxy through which a drill's clients connect. The models are based on
  * documentation, and are not the real services.
  *
  * @param id the {@link EndpointKind#label label} of an endpoint kind, whose address follows the primary; or {@code elasticache-reader},

@@ -2,7 +2,7 @@ package dev.lockstep.drill;
 
 import java.util.List;
 
-/** <b>Internal:</b> Receives the progress of a drill, on the thread that runs the drill. Times are nanoseconds since the first call. */
+/** Receives the progress of a drill, on the thread that runs the drill. Times are nanoseconds since the first call. */
 public interface DrillListener {
 
     /** A new phase begins, such as {@code starting servers}. */
@@ -42,11 +42,6 @@ public interface DrillListener {
      * @param unconfirmed durable writes (writes that wait for replicas) that were executed, but that too few replicas confirmed in time
      */
     record Calls(String client, long perSecond, long failed, long unconfirmed) {
-
-        /** For a client that makes no durable writes. */
-        public Calls(String client, long perSecond, long failed) {
-            this(client, perSecond, failed, 0);
-        }
 
         /** The failed calls, without durable writes that were only unconfirmed. */
         public long callsFailed() {

@@ -12,7 +12,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The settings of a client drill (a fault-injection test). Equal settings produce the same fault schedule and the same
+ * The settings of a client drill (a fault-injection test). Equal settings produce the same fault schedule and the same
  * workload.
  *
  * @param topology the Redis topology
@@ -67,11 +67,7 @@ public record DrillSettings(
             FaultKind.SWALLOW_APP_PRIMARY,
             FaultKind.PAUSE_APP);
 
-    /**
-     * A kind of deployment that can be drilled.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** A kind of deployment that can be drilled. */
     public enum Topology {
         /** One primary, 2 replicas and 3 Sentinels. */
         SENTINEL,
@@ -141,46 +137,14 @@ public record DrillSettings(
         faults = EnumSet.copyOf(faults);
     }
 
-    /** For any drill but the demo. */
-    public DrillSettings(
-            Topology topology,
-            long seed,
-            boolean isStory,
-            Duration duration,
-            Set<FaultKind> faults,
-            Load load,
-            @Nullable Path serverBin,
-            @Nullable DrillEndpoint endpoint) {
-        this(topology, seed, isStory, duration, faults, load, serverBin, endpoint, false);
-    }
-
-    /** Uses the {@link DrillEndpoint#USUAL default} endpoint model, if the topology has an endpoint. */
-    public DrillSettings(
-            Topology topology,
-            long seed,
-            boolean isStory,
-            Duration duration,
-            Set<FaultKind> faults,
-            Load load,
-            @Nullable Path serverBin) {
-        this(
-                topology,
-                seed,
-                isStory,
-                duration,
-                faults,
-                load,
-                serverBin,
-                topology == Topology.ENDPOINT ? DrillEndpoint.USUAL : null);
-    }
-
     /**
      * Returns the settings of the default drill, which has a fixed schedule: a replica is killed and restarted, another replica joins,
      * slots move (in a cluster), and the primary is killed.
      */
     public static DrillSettings story(Topology topology) {
         Duration length = Schedule.fixed(topology).length();
-        return new DrillSettings(topology, 1, true, length, defaultFaults(topology), Load.USUAL, null);
+        return new DrillSettings(
+                topology, 1, true, length, defaultFaults(topology), Load.USUAL, null, defaultEndpoint(topology), false);
     }
 
     /**
@@ -196,7 +160,15 @@ public record DrillSettings(
     /** Returns settings for a minute of the default faults, drawn from a seed. */
     public static DrillSettings random(Topology topology, long seed) {
         return new DrillSettings(
-                topology, seed, false, Duration.ofMinutes(1), defaultFaults(topology), Load.USUAL, null);
+                topology,
+                seed,
+                false,
+                Duration.ofMinutes(1),
+                defaultFaults(topology),
+                Load.USUAL,
+                null,
+                defaultEndpoint(topology),
+                false);
     }
 
     private static Set<FaultKind> defaultFaults(Topology topology) {
@@ -206,6 +178,10 @@ public record DrillSettings(
             kinds.add(FaultKind.LOSE_WRITES); // adding it to the other topologies would change their schedules
         }
         return kinds;
+    }
+
+    private static @Nullable DrillEndpoint defaultEndpoint(Topology topology) {
+        return topology == Topology.ENDPOINT ? DrillEndpoint.USUAL : null;
     }
 
     /** Returns a copy with another seed. */

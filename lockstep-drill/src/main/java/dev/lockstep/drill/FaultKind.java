@@ -9,10 +9,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * <b>Internal:</b> A kind of fault that a drill injects. Its id is its name in lower case with dashes, such as {@code kill-primary}. The
+ * A kind of fault that a drill injects. Its id is its name in lower case with dashes, such as {@code kill-primary}. The
  * <em>guard</em> is a start script that keeps a primary from returning empty and wiping its replicas.
- *
- * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
 public enum FaultKind {
     // Each constant has a row in FaultTable. Schedules depend on the order of these, so add a new one at the end.

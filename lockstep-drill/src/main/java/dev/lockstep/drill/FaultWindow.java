@@ -1,7 +1,7 @@
 package dev.lockstep.drill;
 
 /**
- * <b>Internal:</b> The time span of one injected fault. Times are nanoseconds since the drill's first call.
+ * The time span of one injected fault. Times are nanoseconds since the drill's first call.
  *
  * @param target the affected server or link
  * @param shard the index of the affected shard, from 0; for moved slots, the shard that they left

@@ -3,7 +3,7 @@ package dev.lockstep.drill;
 import java.util.Map;
 
 /**
- * <b>Internal:</b> The statistics of one client in a drill (a fault-injection test), whatever its verdict. Times are in nanoseconds.
+ * The statistics of one client in a drill (a fault-injection test), whatever its verdict. Times are in nanoseconds.
  *
  * <p>A <em>durable write</em> waits for replicas, and throws if too few confirm it in time, although the primary has executed it.
  * {@link #failed()} includes these unconfirmed writes, and {@link #callsFailed()} excludes them.
@@ -13,10 +13,10 @@ import java.util.Map;
  * @param unknownOutcomes failed calls that may have been applied
  * @param acknowledged successful INCR and RPUSH calls
  * @param lost acknowledged INCR and RPUSH calls that were missing from the primary at the end
- * @param toldThere false loss reports: writes that the application was <em>told</em> were lost, but that are still <em>there</em>. Computed
+ * @param falseLossReports writes that the application was told were lost, but that are still there. Computed
  *     for each key as the excess of reported over actual losses of INCR and RPUSH calls
  * @param readsByReplica reads served by a replica; -1 if they were not counted
- * @param told reported rollbacks: how often the client <em>told</em> a session that data which the session had seen was lost
+ * @param reportedRollbacks how often the client told a session that data which the session had seen was lost
  * @param writes the latency and the longest stall of writes
  * @param reads the latency and the longest stall of reads
  * @param unconfirmed unconfirmed durable writes, which are also counted in {@code failures}; -1 if the client makes no durable writes
@@ -27,9 +27,9 @@ public record Figures(
         long unknownOutcomes,
         long acknowledged,
         long lost,
-        long toldThere,
+        long falseLossReports,
         long readsByReplica,
-        long told,
+        long reportedRollbacks,
         Times writes,
         Times reads,
         long unconfirmed) {
@@ -47,21 +47,6 @@ public record Figures(
         failures = Map.copyOf(failures);
     }
 
-    /** For a client that makes no durable writes. */
-    public Figures(
-            long calls,
-            Map<String, Long> failures,
-            long unknownOutcomes,
-            long acknowledged,
-            long lost,
-            long toldThere,
-            long readsByReplica,
-            long told,
-            Times writes,
-            Times reads) {
-        this(calls, failures, unknownOutcomes, acknowledged, lost, toldThere, readsByReplica, told, writes, reads, -1);
-    }
-
     /** The total of {@link #failures()}: all calls that threw an exception, including unconfirmed durable writes. */
     public long failed() {
         return failures.values().stream().mapToLong(Long::longValue).sum();
@@ -70,10 +55,5 @@ public record Figures(
     /** The calls that threw an exception, excluding unconfirmed durable writes. Reports show this number as "calls failed". */
     public long callsFailed() {
         return failed() - Math.max(0, unconfirmed);
-    }
-
-    /** Same as {@link #told()}. */
-    public long reportedRollbacks() {
-        return told;
     }
 }

@@ -3,7 +3,7 @@ package dev.lockstep.drill;
 import java.util.List;
 
 /**
- * <b>Internal:</b> The result of checking a client's recorded calls for one kind of anomaly.
+ * The result of checking a client's recorded calls for one kind of anomaly.
  *
  * @param judged the number of calls that could be checked; with 0, nothing is proven
  * @param violations every occurrence, in no particular order

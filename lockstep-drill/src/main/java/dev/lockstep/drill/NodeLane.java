@@ -3,18 +3,14 @@ package dev.lockstep.drill;
 import java.util.List;
 
 /**
- * <b>Internal:</b> The states of one data node over the course of a drill, drawn as one lane of the report's timeline.
+ * The states of one data node over the course of a drill, drawn as one lane of the report's timeline.
  *
  * @param name such as {@code node-1}, or {@code shard 1 node-1} where there are several shards
  * @param spans the states in time order, without gaps
  */
 public record NodeLane(String name, List<Span> spans) {
 
-    /**
-     * The role that a data node reports, or why it reports none.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** The role that a data node reports, or why it reports none. */
     public enum State {
         PRIMARY,
         /** The node still reports that it is the primary, but another node has taken over. */

@@ -12,7 +12,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * <b>Internal:</b> Renders the result of a client drill (a fault-injection test) as a self-contained HTML page with light and dark themes.
+ * Renders the result of a client drill (a fault-injection test) as a self-contained HTML page with light and dark themes.
  * In the page's wording, a <em>promise</em> is a consistency guarantee, and a <em>control</em> is a client that runs only for comparison.
  */
 public final class Report {

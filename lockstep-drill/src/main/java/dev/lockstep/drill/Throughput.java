@@ -1,11 +1,10 @@
 package dev.lockstep.drill;
 
-import java.util.Collections;
 import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * <b>Internal:</b> Call counts over the course of a drill, in time buckets of equal length. Each list has one count per bucket.
+ * Call counts over the course of a drill, in time buckets of equal length. Each list has one count per bucket.
  *
  * @param bucketNanos the length of a bucket
  * @param reads successful reads that ended in the bucket
@@ -28,16 +27,6 @@ public record Throughput(
         failed = List.copyOf(failed);
         violations = List.copyOf(violations);
         unconfirmed = List.copyOf(unconfirmed);
-    }
-
-    /** For a client that makes no durable writes. */
-    public Throughput(
-            long bucketNanos,
-            List<Integer> reads,
-            List<Integer> writes,
-            List<Integer> failed,
-            List<Integer> violations) {
-        this(bucketNanos, reads, writes, failed, violations, Collections.nCopies(failed.size(), 0));
     }
 
     /** The failed calls, without durable writes that were only unconfirmed. */

@@ -3,17 +3,13 @@ package dev.lockstep.drill;
 import java.util.List;
 
 /**
- * <b>Internal:</b> A drill's verdict on one client.
+ * A drill's verdict on one client.
  *
  * @param reasons one sentence each; none if it is valid
  */
 public record Verdict(Kind kind, List<String> reasons) {
 
-    /**
-     * The three outcomes. As in Jepsen, an inconclusive run does not pass.
-     *
-     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
-     */
+    /** The three outcomes. As in Jepsen, an inconclusive run does not pass. */
     public enum Kind {
         /** Every promise was kept, and the drill saw enough to say so. */
         VALID,

@@ -5,7 +5,7 @@ import dev.lockstep.drill.internal.report.Headline;
 import java.util.ArrayList;
 import java.util.List;
 
-/** <b>Internal:</b> The result of a drill as rows of one table: what was counted, and a cell for each client. */
+/** The result of a drill as rows of one table: what was counted, and a cell for each client. */
 public final class VerdictTable {
 
     /**

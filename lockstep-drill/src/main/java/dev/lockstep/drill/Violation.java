@@ -1,7 +1,7 @@
 package dev.lockstep.drill;
 
 /**
- * <b>Internal:</b> One occurrence of an anomaly, with its evidence.
+ * One occurrence of an anomaly, with its evidence.
  *
  * @param atNanos when, since the drill began
  * @param evidence what was seen and what it contradicts, in one sentence

@@ -7,6 +7,7 @@ import dev.lockstep.drill.CopyResult.Kill;
 import dev.lockstep.drill.CopyResult.Sample;
 import dev.lockstep.drill.CopyResult.Struck;
 import dev.lockstep.sync.SyncProgress.Phase;
+import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -38,7 +39,9 @@ class CopyReportTest {
                         new Sample(8 * SECOND, Phase.LIVE, 4_096, 10, 900)),
                 new CopyResult.Figures(4_000, 3, 1, 20_000, 120, 1),
                 List.of(judged),
-                verdict);
+                verdict,
+                new CopyResult.Distances(Duration.ZERO, Duration.ZERO),
+                null);
     }
 
     private final CopyResult good =

@@ -99,7 +99,7 @@ class DrillIT {
                 .allMatch(client -> client.figures().unconfirmed() == -1);
         // One more line follows if the failover lost a write, or if Lockstep warned that it might have.
         Figures figures = result.clients().get(0).figures();
-        boolean mentionsLoss = figures.lost() > 0 || figures.reportedRollbacks() > 0 || figures.toldThere() != 0;
+        boolean mentionsLoss = figures.lost() > 0 || figures.reportedRollbacks() > 0 || figures.falseLossReports() != 0;
         assertThat(VerdictTable.text(result))
                 .hasLineCount(mentionsLoss ? 12 : 11)
                 .contains("lost INCR/RPUSH writes", "\nVALID: ")

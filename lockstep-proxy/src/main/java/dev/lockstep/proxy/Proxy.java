@@ -43,7 +43,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * <b>Internal:</b> One address for the primary of a Sentinel group or of plain replication. Each client gets its own connection to the
+ * One address for the primary of a Sentinel group or of plain replication. Each client gets its own connection to the
  * server, and its bytes pass unchanged. New connections wait while there is no primary, and those to a replaced primary are closed.
  * Thread-safe.
  */

@@ -1,6 +1,6 @@
 package dev.lockstep.proxy;
 
-/** <b>Internal:</b> The proxy cannot start, and will not until somebody changes its settings or the servers. */
+/** The proxy cannot start, and will not until somebody changes its settings or the servers. */
 public final class ProxyException extends RuntimeException {
     private static final long serialVersionUID = 1L;
 

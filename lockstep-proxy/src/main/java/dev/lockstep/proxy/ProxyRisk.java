@@ -1,10 +1,6 @@
 package dev.lockstep.proxy;
 
-/**
- * <b>Internal:</b> A reason why a proxy that works now may fail at the next failover, or at a client's next connection.
- *
- * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
- */
+/** A reason why a proxy that works now may fail at the next failover, or at a client's next connection. */
 public enum ProxyRisk {
     /** A server or a sentinel refuses the proxy's own login on a new connection. */
     LOGIN,

@@ -12,7 +12,7 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The settings of a {@link Proxy}, which copies them when it starts. Setters throw {@link IllegalArgumentException} for
+ * The settings of a {@link Proxy}, which copies them when it starts. Setters throw {@link IllegalArgumentException} for
  * invalid values.
  */
 public final class ProxySettings {

@@ -4,7 +4,7 @@ import dev.lockstep.topology.NodeAddress;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> A snapshot of a running proxy.
+ * A snapshot of a running proxy.
  *
  * @param primary where new connections go; null while they wait
  * @param ready whether a load balancer should send clients. It stays true in a failover, for as long as connections may wait

@@ -16,7 +16,8 @@ class FailoverPauseTest {
     private final FailoverPause pause = new FailoverPause();
 
     private boolean pauses(NodeAddress named, long epoch, String flags, long nowNanos) {
-        SentinelView view = new SentinelView(new NodeAddress("sentinel", 1), true, null, named, epoch, flags, 2, 2);
+        SentinelView view =
+                new SentinelView(new NodeAddress("sentinel", 1), true, null, named, epoch, flags, 2, 2, true, null);
         return pause.update(List.of(view), PRIMARY::equals, nowNanos);
     }
 
@@ -38,7 +39,7 @@ class FailoverPauseTest {
     @Test
     void aStuckFailoverDoesNotHideThatOfAnotherSentinel() {
         BiFunction<Integer, String, SentinelView> view = (port, flags) ->
-                new SentinelView(new NodeAddress("sentinel", port), true, null, PRIMARY, 1, flags, 2, 2);
+                new SentinelView(new NodeAddress("sentinel", port), true, null, PRIMARY, 1, flags, 2, 2, true, null);
         pause.update(List.of(view.apply(1, "master"), view.apply(2, "master")), PRIMARY::equals, 0);
         pause.update(List.of(view.apply(1, FAILING_OVER), view.apply(2, "master")), PRIMARY::equals, 0);
 

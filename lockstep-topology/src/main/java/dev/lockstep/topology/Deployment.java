@@ -116,7 +116,7 @@ public final class Deployment {
     }
 
     /** The provider that gives the user and password of the data nodes for each new connection. */
-    @SuppressWarnings("deprecation") // released API
+    @SuppressWarnings("deprecation") // Lettuce 6 has no replacement for RedisCredentialsProvider
     public RedisCredentialsProvider credentials() {
         return settings.login.credentials().withTimeout(settings.connectTimeout);
     }
@@ -194,11 +194,6 @@ public final class Deployment {
     /** Whether connections send the usual handshake. False for a proxy that accepts only data commands: no HELLO, CLIENT or INFO. */
     public boolean supportsHandshake() {
         return settings.handshakeEnabled;
-    }
-
-    /** Same as {@link #supportsHandshake()}. */
-    public boolean isGreeted() {
-        return supportsHandshake();
     }
 
     Deployment withoutHandshake() {
@@ -404,7 +399,7 @@ public final class Deployment {
          * Sets the provider of the data nodes' user and password, for passwords that change and tokens that expire. Each new connection
          * asks it, within the connect timeout. If it supports streaming, open connections authenticate again with the new credentials.
          */
-        @SuppressWarnings("deprecation") // released API
+        @SuppressWarnings("deprecation") // Lettuce 6 has no replacement for RedisCredentialsProvider
         public Builder credentials(RedisCredentialsProvider provider) {
             this.login = new Login(null, null, Credentials.fromApplication(provider));
             return this;
@@ -417,7 +412,7 @@ public final class Deployment {
         }
 
         /** Sets the provider of the sentinels' user and password; as {@link #credentials(RedisCredentialsProvider)}. */
-        @SuppressWarnings("deprecation") // released API
+        @SuppressWarnings("deprecation") // Lettuce 6 has no replacement for RedisCredentialsProvider
         public Builder sentinelCredentials(RedisCredentialsProvider provider) {
             this.sentinelLogin = new Login(null, null, Credentials.fromApplication(provider));
             return this;

@@ -30,33 +30,8 @@ public record Node(
         ProblemCause cause,
         @Nullable Message problemMessage) {
 
-    /** The {@link #problem} text of a server whose first poll has not completed. */
-    public static final String NOT_ASKED = "not asked yet";
-
     /** The {@link #problem} text of a replica at whose address another server answers. */
     public static final String FOREIGN = "from here, its address leads to another server with other data";
-
-    /** A node whose problem, if it has one, is only known as text. */
-    public Node(
-            NodeAddress address,
-            @Nullable String runId,
-            @Nullable ReplicationInfo info,
-            boolean reachable,
-            @Nullable String problem,
-            @Nullable String version,
-            boolean promotable,
-            ProblemCause cause) {
-        this(
-                address,
-                runId,
-                info,
-                reachable,
-                problem,
-                version,
-                promotable,
-                cause,
-                problem == null ? null : Message.verbatim(problem));
-    }
 
     /** A node whose problem, if it has one, is not classified. */
     public Node(
@@ -67,7 +42,16 @@ public record Node(
             @Nullable String problem,
             @Nullable String version,
             boolean promotable) {
-        this(address, runId, info, reachable, problem, version, promotable, ProblemCause.defaultFor(problem));
+        this(
+                address,
+                runId,
+                info,
+                reachable,
+                problem,
+                version,
+                promotable,
+                problem == null ? ProblemCause.NONE : ProblemCause.OTHER,
+                problem == null ? null : Message.verbatim(problem));
     }
 
     /** Whether at least one poll has completed, successfully or not. */
@@ -75,17 +59,12 @@ public record Node(
         return info != null || cause != ProblemCause.NOT_POLLED;
     }
 
-    /** Same as {@link #wasProbed()}. */
-    public boolean isAsked() {
-        return wasProbed();
-    }
-
     /** Its replication ID and applied offset at its last reply; null until then, and if the endpoint reports no replication ID. */
     public @Nullable Position position() {
         return info == null ? null : info.position();
     }
 
-    /** Ignores the cause and the message, which only restate the problem, so that all constructors give equal nodes. */
+    /** Ignores the cause and the message, which only restate the problem. */
     @Override
     public boolean equals(@Nullable Object other) {
         return other instanceof Node node && comparedFields().equals(node.comparedFields());

@@ -1,7 +1,5 @@
 package dev.lockstep.topology;
 
-import org.jspecify.annotations.Nullable;
-
 /**
  * Why a server cannot be used, for code that decides by it.
  *
@@ -32,14 +30,6 @@ public enum ProblemCause {
     OTHER,
     /** The server has no problem. */
     NONE;
-
-    /** For the constructors without a cause, whose callers mark a server as not polled with {@link Node#NOT_ASKED}. */
-    static ProblemCause defaultFor(@Nullable String problem) {
-        if (problem == null) {
-            return NONE;
-        }
-        return problem.equals(Node.NOT_ASKED) ? NOT_POLLED : OTHER;
-    }
 
     /** Whether the server may be down. One that only refuses a login, for example, may still serve other clients. */
     public boolean mayBeDead() {

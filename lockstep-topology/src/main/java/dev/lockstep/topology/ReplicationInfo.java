@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * @param role the role that the node reports
  * @param position its replication ID and offset. On a primary {@code master_repl_offset}; on a replica {@code slave_repl_offset}, the
  *     applied offset, which stays valid while its link is down
- * @param parentHistory {@code master_replid2}: the previous replication ID, or null if none
- * @param parentCut {@code second_repl_offset - 1}: the last offset shared with the previous replication ID; -1 without one
+ * @param parentReplicationId {@code master_replid2}: the previous replication ID, or null if none
+ * @param forkOffset {@code second_repl_offset - 1}: the last offset shared with the previous replication ID; -1 without one
  * @param backlogActive whether a replication backlog exists; without one a primary's offset does not move
  * @param primary on a replica, the configured address of its primary; null on a primary
  * @param linkUp on a replica, whether {@code master_link_status} is up; true on a primary
@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
 public record ReplicationInfo(
         Role role,
         Position position,
-        @Nullable String parentHistory,
-        long parentCut,
+        @Nullable String parentReplicationId,
+        long forkOffset,
         boolean backlogActive,
         @Nullable NodeAddress primary,
         boolean linkUp,
@@ -52,16 +52,6 @@ public record ReplicationInfo(
 
     public ReplicationInfo {
         replicas = List.copyOf(replicas);
-    }
-
-    /** Same as {@link #parentHistory()}. */
-    public @Nullable String parentReplicationId() {
-        return parentHistory;
-    }
-
-    /** Same as {@link #parentCut()}. */
-    public long forkOffset() {
-        return parentCut;
     }
 
     /**
@@ -115,7 +105,7 @@ public record ReplicationInfo(
         if (replicationId.equals(position.replicationId())) {
             return position.offset();
         }
-        return replicationId.equals(parentHistory) ? parentCut : -1;
+        return replicationId.equals(parentReplicationId) ? forkOffset : -1;
     }
 
     /** Null for an entry without a usable address: tools that receive the stream announce port 0. */

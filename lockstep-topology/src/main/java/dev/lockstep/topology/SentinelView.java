@@ -30,63 +30,12 @@ public record SentinelView(
         boolean polled,
         @Nullable Message problemMessage) {
 
-    /** A sentinel whose problem, if it has one, is only known as text. */
-    public SentinelView(
-            NodeAddress address,
-            boolean reachable,
-            @Nullable String problem,
-            @Nullable NodeAddress primary,
-            long configEpoch,
-            String flags,
-            int replicas,
-            int otherSentinels,
-            boolean polled) {
-        this(
-                address,
-                reachable,
-                problem,
-                primary,
-                configEpoch,
-                flags,
-                replicas,
-                otherSentinels,
-                polled,
-                problem == null ? null : Message.verbatim(problem));
-    }
-
-    /** A sentinel that has been polled, unless its problem is {@link Node#NOT_ASKED}. */
-    public SentinelView(
-            NodeAddress address,
-            boolean reachable,
-            @Nullable String problem,
-            @Nullable NodeAddress primary,
-            long configEpoch,
-            String flags,
-            int replicas,
-            int otherSentinels) {
-        this(
-                address,
-                reachable,
-                problem,
-                primary,
-                configEpoch,
-                flags,
-                replicas,
-                otherSentinels,
-                ProblemCause.defaultFor(problem) != ProblemCause.NOT_POLLED);
-    }
-
     /** Whether at least one poll has completed, successfully or not. */
     public boolean wasProbed() {
         return reachable || polled;
     }
 
-    /** Same as {@link #wasProbed()}. */
-    public boolean isAsked() {
-        return wasProbed();
-    }
-
-    /** Ignores the message, which only restates the problem, so that all constructors give equal views. */
+    /** Ignores the message, which only restates the problem. */
     @Override
     public boolean equals(@Nullable Object other) {
         return other instanceof SentinelView view && comparedFields().equals(view.comparedFields());

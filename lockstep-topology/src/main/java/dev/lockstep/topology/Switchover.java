@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * @param writeGap for how long no node accepted writes: from just before the pause until the new primary accepted them and the old one
  *     rejected them. In a Redis Cluster it is measured from {@code CLUSTER FAILOVER}, and so is an upper bound
  * @param cut where the new primary's replication stream forked from the old one: no write acknowledged before has a higher offset
- * @param history the new primary's replication ID
+ * @param replicationId the new primary's replication ID
  * @param remarks messages about deviations that did not harm the data; usually empty
  */
 public record Switchover(
@@ -27,7 +27,7 @@ public record Switchover(
         NodeAddress to,
         Duration writeGap,
         Position cut,
-        String history,
+        String replicationId,
         List<String> remarks) {
 
     /** Begins each line of progress that warns of what applications may notice at the new primary. */
@@ -50,11 +50,6 @@ public record Switchover(
 
     public Switchover {
         remarks = List.copyOf(remarks);
-    }
-
-    /** Same as {@link #history()}. */
-    public String replicationId() {
-        return history;
     }
 
     /**

@@ -33,7 +33,7 @@ public final class TopologyException extends RedisException implements Message.C
     private final Kind kind;
     private final EnumSet<ProblemCause> causes = EnumSet.noneOf(ProblemCause.class);
 
-    /** Null in an instance that an earlier release has serialized. */
+    /** Null if the message is only known as text. */
     private final @Nullable Message localizableMessage;
 
     TopologyException(Kind kind, Message message) {
@@ -68,8 +68,7 @@ public final class TopologyException extends RedisException implements Message.C
 
     /** Why the servers could not be used; empty if that is not known. */
     public Set<ProblemCause> causes() {
-        // The field is null in an instance that an earlier release has serialized.
-        return causes == null ? Set.of() : Set.copyOf(causes);
+        return Set.copyOf(causes);
     }
 
     /**

@@ -295,7 +295,7 @@ public final class TopologyWatcher implements AutoCloseable {
         if (failure instanceof LinkageError) {
             throw new IllegalStateException(
                     "The versions of Lettuce and Netty on the class path are incompatible (" + failure
-                            + "). Lockstep requires Lettuce 6.3 or later, with the Netty version that Lettuce depends on",
+                            + "). Lockstep requires Lettuce 6.6 or later, with the Netty version that Lettuce depends on",
                     failure);
         }
         if (failure instanceof TopologyException known) {

@@ -18,16 +18,11 @@ class TranslatableTextsTest {
         String text = REFUSED.toString();
         assertThat(new Node(ADDRESS, null, null, false, text, null, true, ProblemCause.OTHER, REFUSED))
                 .isEqualTo(new Node(ADDRESS, null, null, false, text, null, true));
-        SentinelView plain = new SentinelView(ADDRESS, false, text, null, -1, "", 0, 0);
+        SentinelView plain = new SentinelView(ADDRESS, false, text, null, -1, "", 0, 0, true, Message.verbatim(text));
         assertThat(new SentinelView(ADDRESS, false, text, null, -1, "", 0, 0, true, REFUSED))
                 .isEqualTo(plain)
                 .hasSameHashCodeAs(plain);
         assertThat(plain.problemMessage()).isEqualTo(Message.verbatim(text));
-    }
-
-    @Test
-    void the_templates_match_the_released_constants() {
-        assertThat(Message.of("topology.problem.not-polled")).hasToString(Node.NOT_ASKED);
     }
 
     @Test

@@ -4,9 +4,7 @@ import dev.lockstep.watch.internal.web.AccessPolicy;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/**
- * <b>Internal:</b> The listen address and access control of an HTTP server. A token is required unless it listens on a loopback address.
- */
+/** The listen address and access control of an HTTP server. A token is required unless it listens on a loopback address. */
 public final class Access {
 
     final AccessPolicy policy;

@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.function.Supplier;
 
 /**
- * <b>Internal:</b> The HTTP server of a running {@code lockstep sync}. It serves the state for {@code lockstep watch}, Prometheus metrics,
+ * The HTTP server of a running {@code lockstep sync}. It serves the state for {@code lockstep watch}, Prometheus metrics,
  * and liveness and readiness probes.
  */
 public final class CopyServer implements AutoCloseable {

@@ -6,7 +6,7 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The progress of a copy (a running {@code lockstep sync} job), over all shards of its source. {@code sync} serves it as
+ * The progress of a copy (a running {@code lockstep sync} job), over all shards of its source. {@code sync} serves it as
  * JSON, and {@code lockstep watch} reads it.
  *
  * @param from the source's URI, passwords masked
@@ -45,64 +45,6 @@ public record CopyState(
         if (member != null && !member.matches("\\d{1,4}/\\d{1,4}")) {
             throw new IllegalArgumentException("Invalid member '" + member + "': expected INDEX/COUNT, such as 0/3");
         }
-    }
-
-    /** A state whose problem cannot be translated. */
-    public CopyState(
-            int schemaVersion,
-            String from,
-            String to,
-            String phase,
-            @Nullable Long keysPerSecond,
-            @Nullable Long commandsPerSecond,
-            @Nullable Long secondsLeft,
-            @Nullable Long lagBytes,
-            @Nullable Long lagMillis,
-            @Nullable String problem,
-            @Nullable Comparison comparison,
-            @Nullable String member) {
-        this(
-                schemaVersion,
-                from,
-                to,
-                phase,
-                keysPerSecond,
-                commandsPerSecond,
-                secondsLeft,
-                lagBytes,
-                lagMillis,
-                problem,
-                comparison,
-                member,
-                null);
-    }
-
-    /** The state of a copy that is not split into several processes. */
-    public CopyState(
-            int schemaVersion,
-            String from,
-            String to,
-            String phase,
-            @Nullable Long keysPerSecond,
-            @Nullable Long commandsPerSecond,
-            @Nullable Long secondsLeft,
-            @Nullable Long lagBytes,
-            @Nullable Long lagMillis,
-            @Nullable String problem,
-            @Nullable Comparison comparison) {
-        this(
-                schemaVersion,
-                from,
-                to,
-                phase,
-                keysPerSecond,
-                commandsPerSecond,
-                secondsLeft,
-                lagBytes,
-                lagMillis,
-                problem,
-                comparison,
-                null);
     }
 
     /**

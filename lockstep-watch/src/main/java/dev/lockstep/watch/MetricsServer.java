@@ -7,9 +7,7 @@ import java.net.URI;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 
-/**
- * <b>Internal:</b> The HTTP server of a running {@code lockstep proxy}. It serves Prometheus metrics, and liveness and readiness probes.
- */
+/** The HTTP server of a running {@code lockstep proxy}. It serves Prometheus metrics, and liveness and readiness probes. */
 public final class MetricsServer implements AutoCloseable {
 
     private final WebServer server;

@@ -52,7 +52,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * <b>Internal:</b> The monitoring service behind {@code lockstep watch}. It monitors Redis deployments, copies (running {@code lockstep
+ * The monitoring service behind {@code lockstep watch}. It monitors Redis deployments, copies (running {@code lockstep
  * sync} jobs) and backups, serves their state over HTTP, and raises alarms for findings (detected problems, also called issues). The
  * "doctor" runs the health checks of {@code lockstep doctor}.
  *

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The Redis deployments, copies (running {@code lockstep sync} jobs) and backups that a {@link Watch} monitors, and where
+ * The Redis deployments, copies (running {@code lockstep sync} jobs) and backups that a {@link Watch} monitors, and where
  * it sends alarms. Methods throw {@link IllegalArgumentException} for an invalid value.
  */
 public final class WatchSettings {

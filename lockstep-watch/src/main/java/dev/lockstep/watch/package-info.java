@@ -1,10 +1,12 @@
 /**
- * <b>Internal:</b> Monitors Redis deployments and copies (running {@code lockstep sync} jobs), and provides a web page, Prometheus metrics,
+ * Monitors Redis deployments and copies (running {@code lockstep sync} jobs), and provides a web page, Prometheus metrics,
  * JSON and alarms.
  *
  * <p>Start with {@link dev.lockstep.watch.Watch}, which implements {@code lockstep watch}, and {@link dev.lockstep.watch.CopyServer},
  * through which {@code lockstep sync} reports. Nothing here changes a server, and no name from a server or a user is ever rendered as
  * markup.
+ *
+ * <p>This module serves the {@code lockstep} command, and has no Java API. Any release may change its types.
  */
 @NullMarked
 package dev.lockstep.watch;

@@ -122,7 +122,7 @@ record DrillFacts(
                 figures.unknownOutcomes(),
                 figures.acknowledged(),
                 figures.lost(),
-                figures.toldThere(),
+                figures.falseLossReports(),
                 figures.readsByReplica(),
                 figures.reportedRollbacks(),
                 times(figures.writes()),

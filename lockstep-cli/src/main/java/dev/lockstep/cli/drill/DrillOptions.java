@@ -197,14 +197,6 @@ final class DrillOptions {
     private @Nullable Path pgpoolBin;
 
     @Option(
-            names = "--older-release",
-            paramLabel = "JAR",
-            description = "With --workload database, simulate a rolling upgrade: half of the application processes run"
-                    + " this older lockstep.jar, which also creates the database tables.",
-            order = 16)
-    private @Nullable Path olderRelease;
-
-    @Option(
             names = "--no-controls",
             description =
                     "With --workload database, reduce the load by skipping the conventional caches that normally run"
@@ -264,7 +256,6 @@ final class DrillOptions {
                 requireFile("--database-bin", databaseBin),
                 requireFile("--database-driver", databaseDriver),
                 requireFile("--pgpool-bin", pgpoolBin),
-                requireFile("--older-release", olderRelease),
                 !noControls,
                 follow);
     }
@@ -282,7 +273,6 @@ final class DrillOptions {
         rejectIfSet("--database-bin", databaseBin, advice);
         rejectIfSet("--database-driver", databaseDriver, advice);
         rejectIfSet("--pgpool-bin", pgpoolBin, advice);
-        rejectIfSet("--older-release", olderRelease, advice);
         rejectIfSet("--no-controls", noControls ? true : null, advice);
         rejectIfSet("--follow", follow ? true : null, advice);
     }

@@ -9,6 +9,7 @@ import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.doctor.Snapshot;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
@@ -56,7 +57,7 @@ record DeploymentStatus(
         List<FindingStatus> findings,
         List<FindingStatus> notes,
         List<NotChecked> notChecked,
-        Map<Promise, String> unkeptPromises,
+        Map<Promise, Message> unkeptPromises,
         @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable BackupReport backup) {
 
     static final int SLOTS = SlotRange.ALL.size();
@@ -166,7 +167,7 @@ record DeploymentStatus(
                 findings.stream().map(DeploymentStatus::finding).toList(),
                 snapshot.notes().stream().map(DeploymentStatus::finding).toList(),
                 snapshot.notChecked(),
-                topology.unkeptPromises(),
+                topology.unkeptPromiseMessages(),
                 backup);
     }
 

@@ -71,7 +71,7 @@ final class DoctorSummary {
         addWarnings(withSeverity(findings, Severity.WARN), !errors.isEmpty());
         addNotes(withSeverity(findings, Severity.NOTE));
         addNotChecked(report.notChecked());
-        Promises.describe(report.unkeptPromises()).forEach(text -> blankLine().text("", text));
+        Promises.describe(report.unkeptPromises()).forEach(text -> blankLine().text("", text.toString()));
         return this;
     }
 

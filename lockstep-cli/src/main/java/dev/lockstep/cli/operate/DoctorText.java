@@ -13,6 +13,7 @@ import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.doctor.Promises;
 import dev.lockstep.doctor.Report;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.internal.Plural;
 import dev.lockstep.topology.internal.ShellText;
@@ -99,12 +100,13 @@ final class DoctorText {
 
     /** Lists the skipped checks and the client guarantees that this deployment does not support. Empty if there are none. */
     static List<AttributedString> limitations(
-            List<NotChecked> notChecked, Map<Promise, String> unsupported, UnaryOperator<String> escape) {
+            List<NotChecked> notChecked, Map<Promise, Message> unsupported, UnaryOperator<String> escape) {
         List<AttributedString> lines = new ArrayList<>();
         appendNotChecked(notChecked, escape, lines);
         if (!unsupported.isEmpty()) {
             lines.add(AttributedString.EMPTY);
-            Promises.describe(unsupported).forEach(text -> lines.add(new AttributedString(escape.apply(text))));
+            Promises.describe(unsupported)
+                    .forEach(text -> lines.add(new AttributedString(escape.apply(text.toString()))));
         }
         return lines;
     }

@@ -12,6 +12,8 @@ import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 import tools.jackson.databind.MapperFeature;
 import tools.jackson.databind.json.JsonMapper;
+import tools.jackson.databind.module.SimpleModule;
+import tools.jackson.databind.ser.std.ToStringSerializer;
 
 /** Where a command prints: results go to stdout, and progress goes to stderr. */
 public final class Output {
@@ -111,6 +113,8 @@ public final class Output {
                 .disable(MapperFeature.SORT_PROPERTIES_ALPHABETICALLY)
                 .addMixIn(Message.class, Omitted.class)
                 .addMixIn(Finding.Text.class, Omitted.class)
+                // A message without an English twin, as the value of a map, is written in English.
+                .addModule(new SimpleModule().addSerializer(Message.class, ToStringSerializer.instance))
                 .build();
 
         /** The output has the English of a text, and not its translatable twin. */

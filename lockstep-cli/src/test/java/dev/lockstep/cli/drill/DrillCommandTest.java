@@ -78,7 +78,7 @@ class DrillCommandTest {
         for (String line : List.of(
                 " --seed 1 --duration 30s",
                 " --topology cluster --seed 7 --duration 20s",
-                " --seed 7 --duration 20s --database-faults none --pgpool-bin /bin/sh --older-release pom.xml --no-controls",
+                " --seed 7 --duration 20s --database-faults none --pgpool-bin /bin/sh --no-controls",
                 " --seed 7 --duration 20s --database-faults restart,switchover --database-bin /bin/sh --database-driver pom.xml",
                 " --seed 7 --duration 30s --faults kill-replica,lose-writes",
                 " --seed 3 --duration 60s --server-bin /bin/redis-server")) {

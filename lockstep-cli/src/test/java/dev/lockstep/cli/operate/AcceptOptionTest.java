@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -14,8 +15,16 @@ import org.junit.jupiter.params.provider.CsvSource;
 class AcceptOptionTest {
 
     private static final Instant NOW = Instant.parse("2027-01-01T00:00:00Z");
-    private static final Finding DOWN =
-            new Finding("replica-down", Severity.WARN, "10.0.0.3:6379", "shop", "10.0.0.3:6379", "", "", "");
+    private static final Finding DOWN = Finding.of(
+            "replica-down",
+            Severity.WARN,
+            "shop",
+            "10.0.0.3:6379",
+            new Finding.Text(
+                    Message.verbatim("10.0.0.3:6379"),
+                    Message.verbatim(""),
+                    Message.verbatim(""),
+                    Message.verbatim("")));
 
     @ParameterizedTest
     @CsvSource({

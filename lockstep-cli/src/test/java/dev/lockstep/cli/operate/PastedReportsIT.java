@@ -12,6 +12,7 @@ import dev.lockstep.doctor.Report;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.doctor.Snapshot;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.Topology;
@@ -90,15 +91,16 @@ class PastedReportsIT {
     }
 
     private static Finding finding(String reported) {
-        return new Finding(
+        return Finding.of(
                 "code",
                 Severity.ERROR,
-                reported,
                 null,
                 null,
-                reported,
-                reported,
-                reported + "\n" + decision(reported) + "\nlockstep safe");
+                new Finding.Text(
+                        Message.verbatim(reported),
+                        Message.verbatim(reported),
+                        Message.verbatim(reported),
+                        Message.verbatim(reported + "\n" + decision(reported) + "\nlockstep safe")));
     }
 
     private static String printed(String reported) {
@@ -106,8 +108,8 @@ class PastedReportsIT {
         Finding finding = finding(reported);
         StringWriter text = new StringWriter();
         Output output = PlainOutput.to(new PrintWriter(text), new PrintWriter(text));
-        List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", reported));
-        output.lines(DoctorText.lines(new Report("redis://a?b=1&c=2", 1, List.of(finding), unchecked)));
+        List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", Message.verbatim(reported)));
+        output.lines(DoctorText.lines(new Report("redis://a?b=1&c=2", 1, List.of(finding), unchecked, Map.of())));
         output.line("lockstep: "
                 + FailureHandler.makeShellSafe("Refused: " + reported + ":\n  " + decision + "\nNothing was changed"));
         PreflightSample.print(reported, output);
@@ -119,7 +121,10 @@ class PastedReportsIT {
         Deployment deployment = Deployment.parse("redis://a", Map.of());
         Topology topology = new Topology(1, List.of(new Shard("a:1", List.of(SlotRange.ALL), 1, null, List.of())));
         return DeploymentStatus.of(
-                "redis://a", deployment, new Snapshot(Instant.EPOCH, topology, List.of(), List.of(finding)), null);
+                "redis://a",
+                deployment,
+                new Snapshot(Instant.EPOCH, topology, List.of(), List.of(finding), List.of(), List.of()),
+                null);
     }
 
     @ParameterizedTest
@@ -155,10 +160,12 @@ class PastedReportsIT {
     @ParameterizedTest
     @MethodSource("shells")
     void aMaskedPasswordDoesNotStopTheFixes(List<String> shell) throws Exception {
-        String report = DoctorText.lines(new Report("redis://:***@a", 1, List.of(finding("why?")), List.of())).stream()
-                .map(Object::toString)
-                .filter(line -> !line.isBlank() && !line.strip().startsWith("#"))
-                .collect(Collectors.joining("; "));
+        String report =
+                DoctorText.lines(new Report("redis://:***@a", 1, List.of(finding("why?")), List.of(), Map.of()))
+                        .stream()
+                        .map(Object::toString)
+                        .filter(line -> !line.isBlank() && !line.strip().startsWith("#"))
+                        .collect(Collectors.joining("; "));
 
         assertThat(paste(shell, report)).containsExactly("safe");
     }
@@ -182,8 +189,8 @@ class PastedReportsIT {
     void noLineOfTheShortReportRuns(List<String> shell) throws Exception {
         DoctorSummary summary = new DoctorSummary(40);
         for (String reported : AWKWARD) {
-            List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", reported));
-            summary.add(new Report(reported, 1, List.of(finding(reported)), unchecked));
+            List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", Message.verbatim(reported)));
+            summary.add(new Report(reported, 1, List.of(finding(reported)), unchecked, Map.of()));
             summary.addExplanation("code", reported, List.of(finding(reported)));
         }
         String all = Stream.concat(

@@ -56,7 +56,7 @@ class StatusTextTest {
         return DeploymentStatus.of(
                 deployment.toString(),
                 deployment,
-                new Snapshot(NOW, new Topology(3, List.of(shard)), List.of(), List.of()),
+                new Snapshot(NOW, new Topology(3, List.of(shard)), List.of(), List.of(), List.of(), List.of()),
                 null);
     }
 
@@ -347,7 +347,7 @@ class StatusTextTest {
         DeploymentStatus status = DeploymentStatus.of(
                 "redis-cluster://10.0.0.1",
                 Deployment.parse("redis-cluster://10.0.0.1", Map.of()),
-                new Snapshot(NOW, topology, List.of(), List.of()),
+                new Snapshot(NOW, topology, List.of(), List.of(), List.of(), List.of()),
                 null);
         assertThat(status.kind()).isEqualTo("cluster");
         assertThat(status.coveredSlots()).isEqualTo(16381);

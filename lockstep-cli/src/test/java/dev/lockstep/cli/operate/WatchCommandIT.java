@@ -40,7 +40,9 @@ class WatchCommandIT {
             0L,
             0L,
             null,
-            new CopyState.Comparison(Instant.EPOCH, "equal", 9, 0, null));
+            new CopyState.Comparison(Instant.EPOCH, "equal", 9, 0, null),
+            null,
+            null);
 
     @TempDir
     private Path temp;

@@ -1,4 +1,4 @@
-/** What the doctor shares with {@code watch}. It is no API, and any release may change it. */
+/** What the doctor shares with {@code watch}.  */
 @NullMarked
 package dev.lockstep.doctor.internal;
 

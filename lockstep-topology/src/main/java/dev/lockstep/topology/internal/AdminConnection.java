@@ -273,11 +273,6 @@ public final class AdminConnection {
 
     /** A command's name. {@code toString()} is in lower case, so that Lettuce does not recognize MULTI and enter its transaction mode. */
     private record Keyword(String text) implements ProtocolKeyword {
-        @Override
-        @SuppressWarnings("deprecation") // abstract in Lettuce 6.3 and 6.4
-        public String name() {
-            return toString();
-        }
 
         @Override
         public byte[] getBytes() {

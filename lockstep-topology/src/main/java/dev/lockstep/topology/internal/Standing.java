@@ -8,10 +8,11 @@ import org.jspecify.annotations.Nullable;
  * An endpoint's replication status, parsed leniently from {@code INFO replication}. Proxies and managed services may
  * report only a role, or nothing.
  *
- * @param told the role that the endpoint reports; null if it reports none
+ * @param reportedRole the role that the endpoint reports; null if it reports none
  * @param info the full reply; null if it lacks a replication ID or an offset
  */
-public record Standing(@Nullable Role told, @Nullable ReplicationInfo info) {
+public record Standing(
+        @Nullable Role reportedRole, @Nullable ReplicationInfo info) {
 
     /** The status of an endpoint that reports no role. */
     public static final Standing UNTOLD = new Standing(null, null);
@@ -42,23 +43,13 @@ public record Standing(@Nullable Role told, @Nullable ReplicationInfo info) {
         return text != null && !text.isEmpty() && text.chars().allMatch(c -> c == '-' || Character.isDigit(c));
     }
 
-    /** Same as {@link #told()}. */
-    public @Nullable Role reportedRole() {
-        return told;
-    }
-
     /** An endpoint that names no role counts as the primary, until it refuses a write. */
     public Role role() {
-        return told == null ? Role.PRIMARY : told;
+        return reportedRole == null ? Role.PRIMARY : reportedRole;
     }
 
     /** The replication ID; null if the endpoint reports none. */
     public @Nullable String replicationId() {
         return info == null ? null : info.position().replicationId();
-    }
-
-    /** Same as {@link #replicationId()}. */
-    public @Nullable String history() {
-        return replicationId();
     }
 }

@@ -36,7 +36,7 @@ public final class TypedPath {
         if (!prefix.equals("~")) {
             reason = "only a shell expands " + prefix;
         } else if (Files.exists(workingFolder.resolve(text))) {
-            reason = "that path already exists"; // earlier releases created a folder named ~, which may hold data
+            reason = "that path already exists"; // a folder named ~ may hold data
         } else if (!Path.of(home).isAbsolute()) {
             reason = "the current user has no home directory";
         } else {

@@ -3,6 +3,7 @@ package dev.lockstep.topology.internal;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SentinelView;
 import java.util.List;
@@ -13,7 +14,16 @@ class ElectorateTest {
 
     private static SentinelView sentinel(int port, boolean reachable, int others) {
         return new SentinelView(
-                new NodeAddress("s", port), reachable, reachable ? null : "gone", null, 1, "master", 1, others);
+                new NodeAddress("s", port),
+                reachable,
+                reachable ? null : "gone",
+                null,
+                1,
+                "master",
+                1,
+                others,
+                true,
+                reachable ? null : Message.verbatim("gone"));
     }
 
     private static Electorate electorate(SentinelView... sentinels) {

@@ -13,7 +13,6 @@ import dev.lockstep.client.internal.history.ReadFloor;
 import dev.lockstep.client.internal.history.ShardHistory;
 import dev.lockstep.client.internal.lettuce.Waited;
 import dev.lockstep.client.internal.runtime.Connection;
-import dev.lockstep.client.internal.runtime.VirtualThreads;
 import dev.lockstep.topology.NodeAddress;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.protocol.CommandWrapper;
@@ -213,7 +212,7 @@ public final class Call {
 
     /** Whether the caller may block a thread of a bounded pool: a platform thread that is no event loop. */
     public boolean occupiesThread() {
-        return !isEventLoop(caller) && !VirtualThreads.isVirtual(caller);
+        return !isEventLoop(caller) && !caller.isVirtual();
     }
 
     /** Whether the caller is the connection's event loop, and blocks until the reply. The synchronous API wraps commands in a Waited. */

@@ -166,11 +166,9 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
 
     @Override
     public <T> RedisCommand<K, V, T> dispatch(RedisCommand<K, V, T> command) {
-        // By name, since Lettuce 6.3 lacks these constants.
-        String name = command.getType() instanceof CommandType type ? type.name() : "";
-        if (name.equals("SSUBSCRIBE")) {
+        if (command.getType() == CommandType.SSUBSCRIBE) {
             shardChannels.addAll(parseChannels(command));
-        } else if (name.equals("SUNSUBSCRIBE")) {
+        } else if (command.getType() == CommandType.SUNSUBSCRIBE) {
             List<ByteBuffer> unwanted = parseChannels(command);
             if (unwanted.isEmpty()) {
                 shardChannels.clear();

@@ -11,12 +11,6 @@ import io.lettuce.core.protocol.ProtocolKeyword;
 record InfoBeforeSubscribing() implements ProtocolKeyword {
 
     @Override
-    @SuppressWarnings("deprecation") // abstract in Lettuce 6.3 and 6.4
-    public String name() {
-        return toString();
-    }
-
-    @Override
     public byte[] getBytes() {
         return CommandType.INFO.getBytes();
     }

@@ -43,8 +43,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
      * primary's current position. Whatever its label, a position that a failover has lost is reported as a rollback.
      *
      * The special entry OTHERS_UNSEEN avoids that wait. It says that no slot has moved, and that the session has not used the unlisted
-     * shards. Its position is offset 0 of an unused shard, because earlier releases treat it as an unmatched label and would report any
-     * other position as a rollback. */
+     * shards. Its position is offset 0 of an unused shard, which no failover can have lost. */
 
     /**
      * What the session has seen, by the labels of the shards. Waits for positions that a primary has not reported yet.

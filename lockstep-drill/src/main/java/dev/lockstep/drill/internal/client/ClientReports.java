@@ -25,20 +25,10 @@ record ClientReports(
         implements Serializable {
 
     /** For a client that reports nothing, but is checked on every feature. */
-    static final ClientReports NONE = new ClientReports(List.of(), Map.of(), List.of(), false, Map.of());
+    static final ClientReports NONE = new ClientReports(List.of(), Map.of(), List.of(), false, Map.of(), false);
 
     /** A report that a shard may have lost fully replicated data; {@code at} is in nanoseconds since the drill began. */
     record ShardEmptied(long at, int shard) implements Serializable {}
-
-    /** For a client that uses all features. */
-    ClientReports(
-            List<ReportedRollback> rollbacks,
-            Map<String, Long> lostWritesByKey,
-            List<ShardEmptied> emptiedShards,
-            boolean reportsUnconfirmed,
-            Map<Promise, String> unsupportedPromises) {
-        this(rollbacks, lostWritesByKey, emptiedShards, reportsUnconfirmed, unsupportedPromises, false);
-    }
 
     ClientReports {
         rollbacks = List.copyOf(rollbacks);

@@ -42,7 +42,7 @@ public final class ClientTable {
         }
         table.addStatistic("lost INCR/RPUSH writes", client -> formatLost(client.figures()));
         table.addCount(
-                "  reported as lost but present", client -> client.figures().toldThere());
+                "  reported as lost but present", client -> client.figures().falseLossReports());
         table.addCount("calls", client -> client.figures().calls());
         table.addCount("failed calls", client -> client.figures().callsFailed());
         table.addCount(
@@ -109,9 +109,9 @@ public final class ClientTable {
             return "The failover lost writes that were not yet replicated."
                     + " Lockstep reported this to the application.\n";
         }
-        return figures.toldThere() == 0
+        return figures.falseLossReports() == 0
                 ? ""
-                : "Lockstep warned of " + Plural.of(figures.toldThere(), "possibly lost write")
+                : "Lockstep warned of " + Plural.of(figures.falseLossReports(), "possibly lost write")
                         + " after the failover, but the final check found none missing.\n";
     }
 

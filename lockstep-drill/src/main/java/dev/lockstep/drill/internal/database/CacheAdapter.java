@@ -20,7 +20,6 @@ interface CacheAdapter {
      * @param pool for loads and transactions
      * @param unpooled opens a new connection each time
      * @param logUrl the JDBC URL for reading the database's replication log
-     * @param olderRelease the Lockstep release to run; null for the current one
      */
     record ProcessSetup(
             String redisUri,
@@ -29,8 +28,7 @@ interface CacheAdapter {
             DataSource pool,
             DataSource unpooled,
             String logUrl,
-            Loader<Integer, String> loader,
-            @Nullable OlderRelease olderRelease) {}
+            Loader<Integer, String> loader) {}
 
     /** Creates the adapter. It is serializable because the drill sends it to its child JVMs. */
     interface Connector extends Serializable {

@@ -50,7 +50,6 @@ final class CacheJudge {
      * @param failovers how often another node became primary
      * @param inconclusiveReason why a fault could not be injected, or the servers did not recover; null if all went well
      * @param outages the database faults
-     * @param olderPod the pod (application process) that runs an older release of the cache; -1 if none does
      * @param stuckWriters how many of the cache's writer threads never recovered
      */
     record Conditions(
@@ -61,7 +60,7 @@ final class CacheJudge {
             @Nullable String inconclusiveReason,
             List<DatabaseOutage> outages,
             List<PodFault> podFaults,
-            int olderPod,
+
             int stuckWriters) {
 
         /**
@@ -84,9 +83,7 @@ final class CacheJudge {
     private CacheJudge() {}
 
     static CacheResult judge(CacheUnderTest cache, CacheHistory history, Conditions conditions) {
-        // A stale read from a database replica is exempt if its process runs an older release, or if an eventually
-        // consistent cache could reach only that replica.
-        ReplicaReadExemption exemption = new ReplicaReadExemption(conditions.olderPod(), conditions.podFaults());
+        ReplicaReadExemption exemption = new ReplicaReadExemption(conditions.podFaults());
         // Only the first check decides the verdict; the other two serve the statistics. The second also finds the
         // exempt reads. The third requires every commit to be visible at once, so it also finds the stale reads that
         // the promise allows.

@@ -29,7 +29,6 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
      * @param database the JDBC URL
      * @param log the JDBC URL for reading the database's replication log
      * @param driver the jar of the JDBC driver; null if that is on the class path
-     * @param olderRelease the jar of the Lockstep release to run; null for the current one
      */
     record Setup(
             int pod,
@@ -39,8 +38,7 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
             String database,
             String log,
             boolean isMysql,
-            @Nullable String driver,
-            @Nullable String olderRelease)
+            @Nullable String driver)
             implements Serializable {}
 
     private final RedisSockets sockets = new RedisSockets();
@@ -57,13 +55,12 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
         if (setup.driver() != null) {
             DrillDatabase.registerDriver(Path.of(setup.driver()));
         }
-        OlderRelease older = setup.olderRelease() == null ? null : new OlderRelease(Path.of(setup.olderRelease()));
         ClientResources resources =
                 ClientResources.builder().nettyCustomizer(sockets).build();
         for (CacheUnderTest cache : setup.subjects()) {
             try {
                 runs.add(new CacheRun(
-                        cache, cache.table(runs.size(), setup.isMysql()), setup, resources, older, this::nowNanos));
+                        cache, cache.table(runs.size(), setup.isMysql()), setup, resources, this::nowNanos));
             } catch (Exception e) {
                 throw new IllegalStateException(
                         "Cannot start the cache \"" + cache.name() + "\": " + e.getMessage(), e);

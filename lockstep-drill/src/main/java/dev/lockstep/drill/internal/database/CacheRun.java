@@ -130,7 +130,6 @@ final class CacheRun {
             ItemTable table,
             CacheProgram.Setup setup,
             ClientResources resources,
-            @Nullable OlderRelease olderRelease,
             LongSupplier nanoClock)
             throws Exception {
         this.definition = definition;
@@ -148,8 +147,7 @@ final class CacheRun {
                         pool,
                         DataSources.unpooled(setup.database()),
                         setup.log(),
-                        loader,
-                        olderRelease));
+                        loader));
         // The baseline without a cache has no readers.
         for (int i = 0; i < DatabaseWorkload.READERS && !definition.name().equals(CacheUnderTest.NONE.name()); i++) {
             CacheReader reader = new CacheReader(cache, pod, counters, nanoClock);
@@ -165,11 +163,9 @@ final class CacheRun {
                     },
                     DatabaseWorkload.READS_PER_SECOND);
         }
-        // After a database failover, pooled connections to the former primary must be evicted. The current Lockstep
-        // release does that when a writer calls it. The writer must do it itself in three cases: the cache is not
-        // Lockstep's (isControl), the release is older, or the cache is invalidated from the replication log
-        // (isFollowed), so writers never call it.
-        boolean evictOnFailure = definition.isControl() || olderRelease != null || definition.isFollowed();
+        // After a database failover, pooled connections to the former primary must be evicted. Lockstep does that
+        // when a writer calls it. The writer of a control or of a followed cache never does, so it evicts them itself.
+        boolean evictOnFailure = definition.isControl() || definition.isFollowed();
         for (int i = 0; i < DatabaseWorkload.WRITERS; i++) {
             CacheWriter writer = new CacheWriter(
                     cache, pool, evictOnFailure, table, workload(setup, 50 + i), counters, nanoClock, () -> stopped);

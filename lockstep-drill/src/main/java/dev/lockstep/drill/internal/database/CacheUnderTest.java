@@ -94,12 +94,12 @@ record CacheUnderTest(
                         NEVER_OLDER,
                         Promise.SINCE_COMMIT,
                         settings("writers call Changes.beforeCommit(…) before each commit", Agreement.NEVER_OLDER),
-                        setup -> ReadThroughAdapter.connect(setup, Agreement.NEVER_OLDER)),
+                        setup -> new ReadThroughAdapter(setup, Agreement.NEVER_OLDER)),
                 judged(
                         SOON_EQUAL,
                         Promise.SINCE_NOTIFIED,
                         settings("writers call Changes.afterCommit() after each commit", Agreement.SOON_EQUAL),
-                        setup -> ReadThroughAdapter.connect(setup, Agreement.SOON_EQUAL)),
+                        setup -> new ReadThroughAdapter(setup, Agreement.SOON_EQUAL)),
                 control(
                         EVICT,
                         Promise.SINCE_COMMIT,

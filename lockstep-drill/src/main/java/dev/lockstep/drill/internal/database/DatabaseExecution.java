@@ -81,7 +81,7 @@ public final class DatabaseExecution implements AutoCloseable {
         this.listener = listener;
         this.servers = servers;
         this.database = database;
-        pods = new Pods(cachesUnderTest, settings.database().olderRelease() != null);
+        pods = new Pods(cachesUnderTest);
         stuckWritersByCache = new int[cachesUnderTest.size()];
         DatabasePlan plan = DatabasePlan.of(settings);
         DatabaseFaultTable.Context context = new DatabaseFaultTable.Context(
@@ -278,7 +278,7 @@ public final class DatabaseExecution implements AutoCloseable {
 
     /** Collects the records of the drill, and derives the verdict of each cache. */
     private DatabaseResult judge(FaultLoop faultLoop, String databaseVersion, long faultsEndNanos, long endNanos) {
-        boolean hasOlderRelease = settings.database().olderRelease() != null;
+
         List<FaultWindow> windows = faultLoop.windows(endNanos);
         // staleAddresses() lists the periods in which a pod's database address still led to a former primary.
         List<PodFault> podFaults = Stream.concat(podInjector.faults().stream(), database.staleAddresses().stream())
@@ -312,20 +312,11 @@ public final class DatabaseExecution implements AutoCloseable {
                             firstReason,
                             outages,
                             podFaults,
-                            hasOlderRelease && !definition.isControl()
-                                    ? Pods.OLDER_RELEASE_POD
-                                    : ReplicaReadExemption.NO_POD,
                             stuckWritersByCache[cache])));
         }
         List<String> serverDescription = new ArrayList<>(servers.description());
         serverDescription.add(1, databaseVersion);
         serverDescription.add("the database has a replica with 2 s of replication lag");
-        if (hasOlderRelease) {
-            serverDescription.add("simulated rolling upgrade: application process " + Pods.OLDER_RELEASE_POD
-                    + " runs the older Lockstep version in "
-                    + settings.database().olderRelease()
-                    + ", which also created Lockstep's database tables");
-        }
         return new DatabaseResult(
                 settings,
                 endNanos,

@@ -101,9 +101,7 @@ final class DatabaseFaultInjector implements AutoCloseable {
         listener.onFault(nowNanos, row.description());
         runningFault = CompletableFuture.supplyAsync(
                 () -> {
-                    // A database fault targets no single pod (application process). inject() returns the healing
-                    // action, which runs at once.
-                    row.action().inject(context, ReplicaReadExemption.NO_POD).run();
+                    row.injectIntoDatabase(context);
                     return new InjectedFault(kind, nowNanos, nanoClock.getAsLong());
                 },
                 task -> new Thread(task, "drill-database-fault").start());

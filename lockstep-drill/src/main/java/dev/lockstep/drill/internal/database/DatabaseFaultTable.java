@@ -32,7 +32,12 @@ public final class DatabaseFaultTable {
         Runnable inject(Context context, int pod);
     }
 
-    record Row(String description, Target target, Action action) {}
+    record Row(String description, Target target, Action action) {
+        /** Injects a fault of the database, and returns when it is over. */
+        void injectIntoDatabase(Context context) {
+            action.inject(context, /* pod= */ 0).run();
+        }
+    }
 
     private DatabaseFaultTable() {}
 

@@ -7,8 +7,6 @@ import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.localdatabase.DatabasePair;
 import dev.lockstep.localdatabase.DatabaseRoute;
 import dev.lockstep.readthrough.CachedDatabase;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.net.URLClassLoader;
 import java.nio.file.Path;
 import java.sql.Connection;
@@ -20,12 +18,12 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.ServiceLoader;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The database primary and replica of a drill, with Lockstep's tables and the rows of all caches. Each pod (a child JVM that uses the
@@ -48,7 +46,6 @@ final class DrillDatabase implements AutoCloseable {
     private static final Duration COMMIT_HOLD_DURATION = Duration.ofSeconds(1);
 
     private final DatabaseSetup setup;
-    private final @Nullable OlderRelease olderRelease;
     private final DatabasePair pair;
     /** The last entry stands for the baseline writers, which use no cache. */
     private final List<CacheUnderTest> cachesUnderTest;
@@ -63,7 +60,6 @@ final class DrillDatabase implements AutoCloseable {
         this.setup = setup;
         cachesUnderTest =
                 Stream.concat(caches.stream(), Stream.of(CacheUnderTest.NONE)).toList();
-        olderRelease = setup.olderRelease() == null ? null : new OlderRelease(setup.olderRelease());
         if (setup.driver() != null) {
             registerDriver(setup.driver());
         }
@@ -114,12 +110,8 @@ final class DrillDatabase implements AutoCloseable {
 
     private void createTables() {
         try {
-            // By reflection, so that an older release can supply the DDL in a test of a rolling upgrade.
-            Class<?> release =
-                    olderRelease == null ? CachedDatabase.class : olderRelease.classFor(CachedDatabase.class);
-            String script = Reflection.call(release, "migration", DataSources.unpooled(pair.url()))
-                    .toString()
-                    .replaceAll("(?m)^--.*$", "");
+            String script =
+                    CachedDatabase.migration(DataSources.unpooled(pair.url())).replaceAll("(?m)^--.*$", "");
             List<String> statements = new ArrayList<>(List.of(script.split(";", -1)));
             statements.removeIf(String::isBlank);
             for (int cache = 0; cache < cachesUnderTest.size(); cache++) {
@@ -132,7 +124,7 @@ final class DrillDatabase implements AutoCloseable {
                 statements.add("create publication lockstep for table " + ItemTable.FOLLOWED_TABLE);
             }
             pair.run(statements.toArray(String[]::new));
-        } catch (Exception e) {
+        } catch (SQLException | RuntimeException e) {
             throw new IllegalStateException("Cannot create the drill's tables: " + e.getMessage(), e);
         }
     }
@@ -156,12 +148,7 @@ final class DrillDatabase implements AutoCloseable {
                 route(pod).url(),
                 logRoutes.get(pod - 1).url(),
                 pair.primary().isMysql(),
-                pathOrNull(setup.driver()),
-                pod == Pods.OLDER_RELEASE_POD ? pathOrNull(setup.olderRelease()) : null);
-    }
-
-    private static @Nullable String pathOrNull(@Nullable Path file) {
-        return file == null ? null : file.toString();
+                Objects.toString(setup.driver(), null));
     }
 
     /** The address through which this pod reaches the database. */
@@ -205,20 +192,11 @@ final class DrillDatabase implements AutoCloseable {
     /** Promotes the replica, and returns when the database accepts the writes of every pod again. */
     void switchOver(long seed, LongSupplier nanoClock) {
         if (setup.faults().contains(DatabaseFault.STALE_ADDRESS) && setup.pgpoolBin() == null) {
-            switchOverWithStaleRoute(chooseStalePod(seed), nanoClock);
+            int podInTurn = 1 + Math.floorMod(seed + staleAddresses.size(), DatabaseWorkload.PODS);
+            switchOverWithStaleRoute(podInTurn, nanoClock);
         } else {
             pair.switchOver();
         }
-    }
-
-    /**
-     * Chooses the pod whose route stays on the former primary, round-robin. Skips a pod whose older Lockstep release cannot detect loads
-     * from a replica, since it would cache stale values for both pods.
-     */
-    private int chooseStalePod(long seed) {
-        return olderRelease != null && !olderRelease.detectsReplicaLoads()
-                ? Pods.OLDER_RELEASE_POD + 1
-                : 1 + Math.floorMod(seed + staleAddresses.size(), DatabaseWorkload.PODS);
     }
 
     private void switchOverWithStaleRoute(int pod, LongSupplier nanoClock) {
@@ -253,10 +231,6 @@ final class DrillDatabase implements AutoCloseable {
 
     @Override
     public void close() {
-        try (olderRelease) {
-            pair.close();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
+        pair.close();
     }
 }

@@ -28,8 +28,6 @@ import org.jspecify.annotations.Nullable;
  * Not thread-safe, except for {@code wakeWorkers}.
  */
 final class Pods implements AutoCloseable {
-    /** The pod that runs the older release, if there is one. It starts first, as in a rolling upgrade. */
-    static final int OLDER_RELEASE_POD = 1;
 
     /**
      * The number of an extra pod that only reads the database's replication log to invalidate the cache. Only this pod may be killed,
@@ -44,16 +42,15 @@ final class Pods implements AutoCloseable {
     private static final int MIN_HITS_PER_POD = 200;
 
     private final List<CacheUnderTest> caches;
-    private final boolean hasOlderRelease;
     private final List<Pod<CacheProgram, Status>> pods = new ArrayList<>();
     private final List<List<Sample>> samples = new ArrayList<>();
     private @Nullable Pod<CacheProgram, Status> follower;
     /** By pod, and then by cache. */
     private List<List<PodHistory>> histories = List.of();
 
-    Pods(List<CacheUnderTest> caches, boolean hasOlderRelease) {
+    Pods(List<CacheUnderTest> caches) {
         this.caches = caches;
-        this.hasOlderRelease = hasOlderRelease;
+
         caches.forEach(cache -> samples.add(new ArrayList<>()));
     }
 
@@ -73,9 +70,6 @@ final class Pods implements AutoCloseable {
         for (Pod<CacheProgram, Status> pod : pods) {
             CacheProgram.Setup setup = database.podSetup(pod.number(), seed, redisUri);
             connected.add(pod.execute(program -> program.connect(setup)));
-            if (runsOlderRelease(pod)) {
-                await(connected);
-            }
         }
         await(connected);
     }
@@ -153,10 +147,6 @@ final class Pods implements AutoCloseable {
                 .filter(cache -> !caches.get(cache).isControl());
     }
 
-    private boolean runsOlderRelease(Pod<CacheProgram, Status> pod) {
-        return hasOlderRelease && pod.number() == OLDER_RELEASE_POD;
-    }
-
     private Stream<Status> status(int cache) {
         return pods.stream().map(pod -> pod.status().get(cache));
     }
@@ -191,26 +181,14 @@ final class Pods implements AutoCloseable {
         return all;
     }
 
-    /**
-     * The pods whose writers the drill waits for and measures: all pods for the baseline, and otherwise the pods that run the current
-     * release.
-     */
-    private Stream<Pod<CacheProgram, Status>> measuredPods(int cache) {
-        return pods.stream().filter(pod -> cache == caches.size() || !runsOlderRelease(pod));
-    }
-
-    /** How many transactions each writer in the {@linkplain #measuredPods measured pods} has finished. */
+    /** How many transactions each writer has finished. */
     List<Long> completedTransactions(int cache) {
-        return measuredPods(cache)
-                .flatMap(pod -> pod.status().get(cache).finished().stream())
-                .toList();
+        return status(cache).flatMap(status -> status.finished().stream()).toList();
     }
 
-    /** The transaction times of each writer in the measured pods. Valid only after {@link #finish}. */
+    /** The transaction times of each writer. Valid only after {@link #finish}. */
     List<RecoveryChecker.WriterTimeline> writerTimelines(int cache) {
-        return measuredPods(cache)
-                .flatMap(pod -> histories.get(pod.number() - 1).get(cache).writerTimelines().stream())
-                .toList();
+        return mergeRecords(cache, PodHistory::writerTimelines);
     }
 
     /**

@@ -51,12 +51,6 @@ class ReadThroughAdapter implements CacheAdapter {
         }
     }
 
-    static CacheAdapter connect(ProcessSetup setup, Agreement agreement) throws Exception {
-        return setup.olderRelease() == null
-                ? new ReadThroughAdapter(setup, agreement)
-                : new OlderReleaseAdapter(setup.olderRelease(), setup, agreement);
-    }
-
     static CacheSpec<String> spec(Agreement agreement, CacheKind kind) {
         CacheSpec<String> plain = CacheSpec.of(ValueCodec.text()).agreement(agreement);
         return switch (kind) {

@@ -16,6 +16,7 @@ import dev.lockstep.drill.internal.report.Markup;
 import dev.lockstep.drill.internal.report.TimeAxis;
 import java.io.StringReader;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.IntStream;
 import javax.xml.parsers.DocumentBuilderFactory;
 import org.junit.jupiter.api.Test;
@@ -90,7 +91,8 @@ class DrillPictureTest {
                 client.verdict(),
                 client.findings(),
                 client.figures(),
-                client.throughput());
+                client.throughput(),
+                Map.of());
 
         assertThat(texts(with(result.faults(), List.of(odd)), "text")).contains("</text><script>&");
     }

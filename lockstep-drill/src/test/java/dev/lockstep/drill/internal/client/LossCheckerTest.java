@@ -81,7 +81,7 @@ class LossCheckerTest {
                 .isEmpty();
         assertThat(ClientStatistics.figures(
                                 script().reportedLost(Script.LIST, 1).history(), 1_000, 0)
-                        .toldThere())
+                        .falseLossReports())
                 .isEqualTo(1);
     }
 

@@ -120,7 +120,7 @@ public final class MadeUpDrill {
                         new Actor(0, 0, 0), Op.APPEND_DURABLE, 32, at, at, at + 300_000_000, Script.UNCONFIRMED));
             }
         }
-        ClientReports reports = new ClientReports(List.of(), Map.of(), List.of(), asks, Map.of());
+        ClientReports reports = new ClientReports(List.of(), Map.of(), List.of(), asks, Map.of(), false);
         ClientHistory history = new ClientHistory(
                 keys, calls, reports, List.of(), finals, SlotPlacement.single(), new ApplicationPauses(List.of()));
         return ClientJudge.judge(

@@ -325,7 +325,7 @@ class NegativeControlIT {
         return new ClientHistory(
                 KEYS.keys(),
                 calls,
-                new ClientReports(reported, Map.of(), List.of(), false, Map.of()),
+                new ClientReports(reported, Map.of(), List.of(), false, Map.of(), false),
                 changes,
                 finals,
                 placement,

@@ -82,8 +82,9 @@ class VerdictTableTest {
                 List.of(),
                 new Verdict(Verdict.Kind.INVALID, List.of()),
                 List.of(new Finding(anomaly, 9, List.of(new Violation(anomaly, 0, "gone")))),
-                new Figures(90, Map.of(), 0, 9, 5, 0, 0, 0, none, none),
-                result.clients().get(0).throughput());
+                new Figures(90, Map.of(), 0, 9, 5, 0, 0, 0, none, none, -1),
+                result.clients().get(0).throughput(),
+                Map.of());
         List<FaultWindow> faults = List.of(new FaultWindow(fault, "node-1", 0, 0, 0, 0));
         return new DrillResult(result.settings(), 1, List.of(), faults, 0, List.of(), List.of(client));
     }
@@ -91,8 +92,8 @@ class VerdictTableTest {
     @Test
     void namesTheMostFrequentFailureFirst() {
         Figures.Times none = new Figures.Times(0, 0, 0, 0);
-        Figures figures =
-                new Figures(9, Map.of("rare", 1L, "frequent", 1_200L, "also rare", 1L), 0, 0, 0, 0, 0, 0, none, none);
+        Figures figures = new Figures(
+                9, Map.of("rare", 1L, "frequent", 1_200L, "also rare", 1L), 0, 0, 0, 0, 0, 0, none, none, -1);
 
         assertThat(ClientTable.formatFailures(figures)).isEqualTo("frequent 1,200, also rare 1, rare 1");
     }

@@ -28,11 +28,9 @@ class CacheCheckerTest {
     }
 
     /** The address of pod 1 leads to a replica from 35 to 50 ms. */
-    private static final ReplicaReadExemption STALE = new ReplicaReadExemption(
-            ReplicaReadExemption.NO_POD,
-            List.of(
-                    new PodFault(DatabaseFault.STALE_ADDRESS, 1, 35 * MILLI, 50 * MILLI),
-                    new PodFault(DatabaseFault.STOP_POD, 2, 35 * MILLI, 50 * MILLI)));
+    private static final ReplicaReadExemption STALE = new ReplicaReadExemption(List.of(
+            new PodFault(DatabaseFault.STALE_ADDRESS, 1, 35 * MILLI, 50 * MILLI),
+            new PodFault(DatabaseFault.STOP_POD, 2, 35 * MILLI, 50 * MILLI)));
 
     private static boolean isOld(Promise promise, ReplicaReadExemption excuse, ReplicaLoad replica, int pod, long at) {
         CacheStory story = new CacheStory().commit(2, 10, 20, 30).loadFromReplica(replica, pod, 1, at, at + 1);
@@ -73,15 +71,6 @@ class CacheCheckerTest {
         assertThat(isOld(SINCE_NOTIFIED, STALE, ReplicaLoad.COUNTED, 1, 51))
                 .as("afterwards")
                 .isTrue();
-    }
-
-    @Test
-    void anOlderReleaseIsExcusedOnlyForItsOwnLoadsFromAReplica() {
-        ReplicaReadExemption older = new ReplicaReadExemption(1, List.of());
-
-        assertThat(isOld(SINCE_COMMIT, older, ReplicaLoad.UNCOUNTED, 1, 40)).isFalse();
-        assertThat(isOld(SINCE_COMMIT, older, ReplicaLoad.NO, 1, 40)).isTrue();
-        assertThat(isOld(SINCE_COMMIT, older, ReplicaLoad.UNCOUNTED, 2, 40)).isTrue();
     }
 
     @Test

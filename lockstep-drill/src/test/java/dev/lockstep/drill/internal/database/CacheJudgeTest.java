@@ -7,6 +7,7 @@ import dev.lockstep.drill.DatabaseFault;
 import dev.lockstep.drill.DatabaseOutage;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.FaultWindow;
+import dev.lockstep.drill.PodFault;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.drill.internal.database.CacheHistory.CommitOverhead;
 import dev.lockstep.drill.internal.database.CacheHistory.Failure;
@@ -45,6 +46,7 @@ class CacheJudgeTest {
             CacheStory story, int failovers, @Nullable String problem, DatabaseOutage... outages) {
         return judged(
                 story,
+                Promise.SINCE_COMMIT,
                 new CacheJudge.Conditions(
                         List.of(KILL),
                         KILL.settledNanos(),
@@ -53,27 +55,20 @@ class CacheJudgeTest {
                         problem,
                         List.of(outages),
                         List.of(),
-                        ReplicaReadExemption.NO_POD,
                         0));
     }
 
-    private static CacheResult judgedWith(CacheStory story, int olderPod, int goneWriters) {
+    private static CacheResult judgedWith(
+            CacheStory story, Promise promise, List<PodFault> podFaults, int goneWriters) {
         return judged(
                 story,
+                promise,
                 new CacheJudge.Conditions(
-                        List.of(KILL),
-                        KILL.settledNanos(),
-                        10 * SECOND,
-                        1,
-                        null,
-                        List.of(),
-                        List.of(),
-                        olderPod,
-                        goneWriters));
+                        List.of(KILL), KILL.settledNanos(), 10 * SECOND, 1, null, List.of(), podFaults, goneWriters));
     }
 
-    private static CacheResult judged(CacheStory story, CacheJudge.Conditions conditions) {
-        CacheUnderTest subject = new CacheUnderTest("any", Promise.SINCE_COMMIT, false, List.of(), place -> {
+    private static CacheResult judged(CacheStory story, Promise promise, CacheJudge.Conditions conditions) {
+        CacheUnderTest subject = new CacheUnderTest("any", promise, false, List.of(), place -> {
             throw new IllegalStateException("Nobody connects");
         });
         return CacheJudge.judge(subject, story.history(), conditions);
@@ -125,7 +120,7 @@ class CacheJudgeTest {
 
     @Test
     void aWriterThatDoesNotComeBackIsEnough() {
-        assertThat(judgedWith(story(), ReplicaReadExemption.NO_POD, 1).verdict())
+        assertThat(judgedWith(story(), Promise.SINCE_COMMIT, List.of(), 1).verdict())
                 .isEqualTo(new Verdict(
                         Verdict.Kind.INVALID,
                         List.of(
@@ -135,17 +130,20 @@ class CacheJudgeTest {
 
     @Test
     void anExcusedReadIsCountedApart() {
-        CacheStory story = story().loadFromReplica(ReplicaLoad.UNCOUNTED, 1, 1, 100, 101)
+        CacheStory story = story().loadFromReplica(ReplicaLoad.COUNTED, 1, 1, 100, 101)
                 .loadFromReplica(ReplicaLoad.UNCOUNTED, 2, 2, 100, 101);
+        PodFault staleAddress = new PodFault(DatabaseFault.STALE_ADDRESS, 1, 90 * MILLI, 110 * MILLI);
 
-        CacheResult result = judgedWith(story, 1, 0);
+        CacheResult result = judgedWith(story, Promise.SINCE_NOTIFIED, List.of(staleAddress), 0);
 
         assertThat(result.verdict().kind()).isEqualTo(Verdict.Kind.VALID);
         assertThat(result.figures())
                 .extracting(
                         CacheResult.Figures::fromReplica, CacheResult.Figures::excused, CacheResult.Figures::allowed)
                 .containsExactly(2L, 1L, 0L);
-        assertThat(judgedWith(story, ReplicaReadExemption.NO_POD, 0).verdict().kind())
+        assertThat(judgedWith(story, Promise.SINCE_NOTIFIED, List.of(), 0)
+                        .verdict()
+                        .kind())
                 .isEqualTo(Verdict.Kind.INVALID);
     }
 

@@ -107,7 +107,7 @@ class DatabaseDrillSettingsTest {
         Path binlog = Files.createFile(folder.resolve("mysql-binlog-connector-java-0.41.5.jar"));
 
         assertThatIllegalArgumentException()
-                .isThrownBy(() -> new DatabaseSetup(Set.of(), folder, driver, null, null, false, true))
+                .isThrownBy(() -> new DatabaseSetup(Set.of(), folder, driver, null, false, true))
                 .withMessageContaining("requires exactly one zstd-jni jar in " + folder + ", next to the JDBC driver");
         Path zstd = Files.createFile(folder.resolve("zstd-jni.jar"));
         assertThat(BinlogJars.findNextTo(driver)).containsExactly(binlog, zstd);

@@ -27,16 +27,7 @@ class DatabaseReportTest {
         return CacheJudge.judge(
                 subject,
                 story.history(),
-                new CacheJudge.Conditions(
-                        faults,
-                        5 * SECOND,
-                        10 * SECOND,
-                        1,
-                        null,
-                        List.of(),
-                        List.of(),
-                        ReplicaReadExemption.NO_POD,
-                        0));
+                new CacheJudge.Conditions(faults, 5 * SECOND, 10 * SECOND, 1, null, List.of(), List.of(), 0));
     }
 
     /** The first caches are good, and the last one has an old value for ever. */
@@ -60,7 +51,9 @@ class DatabaseReportTest {
                 1,
                 faults,
                 List.of(new NodeLane("node-1", List.of(new NodeLane.Span(NodeLane.State.PRIMARY, 0, 10 * SECOND)))),
-                caches);
+                caches,
+                List.of(),
+                List.of());
     }
 
     @Test
@@ -88,8 +81,18 @@ class DatabaseReportTest {
                 .map(subject -> cache(subject, story, List.of()))
                 .toList();
         DatabaseDrillSettings settings = DatabaseDrillSettings.random(SENTINEL, 7);
-        String text =
-                new DatabaseResult(settings, 10 * SECOND, List.of(), List.of(), 1, List.of(), List.of(), caches).text();
+        String text = new DatabaseResult(
+                        settings,
+                        10 * SECOND,
+                        List.of(),
+                        List.of(),
+                        1,
+                        List.of(),
+                        List.of(),
+                        caches,
+                        List.of(),
+                        List.of())
+                .text();
 
         assertThat(text.lines().filter(line -> line.startsWith("    Row 0"))).hasSize(10);
         assertThat(text)

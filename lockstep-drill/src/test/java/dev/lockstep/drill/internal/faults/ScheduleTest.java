@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import dev.lockstep.drill.DatabaseDrillSettings;
+import dev.lockstep.drill.DatabaseSetup;
 import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.internal.faults.FaultTable.Target;
@@ -212,7 +213,8 @@ class ScheduleTest {
                 .isFalse();
         assertThat(FaultKind.parse("all", SENTINEL)).doesNotContain(FaultKind.PAUSE_APP);
         assertThatIllegalArgumentException()
-                .isThrownBy(() -> new DatabaseDrillSettings(SENTINEL, 1, MINUTE, EnumSet.of(FaultKind.PAUSE_APP), null))
+                .isThrownBy(() -> new DatabaseDrillSettings(
+                        SENTINEL, 1, MINUTE, EnumSet.of(FaultKind.PAUSE_APP), null, DatabaseSetup.USUAL))
                 .withMessage("The fault pause-app requires --workload client");
     }
 

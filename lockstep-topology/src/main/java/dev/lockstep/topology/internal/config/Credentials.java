@@ -74,11 +74,7 @@ public record Credentials(RedisCredentialsProvider provider, boolean isApplicati
 
     /** Whether the provider keeps sending new credentials. Lettuce then logs in again on each open connection. */
     boolean supportsStreaming() {
-        try {
-            return provider.supportsStreaming();
-        } catch (NoSuchMethodError e) {
-            return false; // Lettuce before 6.6
-        }
+        return provider.supportsStreaming();
     }
 
     /** A provider that answers or fails before the connection times out, so that the error names it and not the server. */

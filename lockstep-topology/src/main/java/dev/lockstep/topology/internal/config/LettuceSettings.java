@@ -4,6 +4,7 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Tls;
 import io.lettuce.core.ClientOptions;
+import io.lettuce.core.MaintNotificationsConfig;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.SocketOptions;
 import io.lettuce.core.SslOptions;
@@ -38,7 +39,7 @@ public final class LettuceSettings {
         RedisURI built =
                 login.credentials().addTo(uri, deployment.connectTimeout()).build();
         // An empty library name and version keep Lettuce from sending CLIENT SETINFO.
-        if (!deployment.supportsHandshake() || !NewerLettuceOptions.TOLERATES_REFUSED_SETINFO) {
+        if (!deployment.supportsHandshake()) {
             built.setLibraryName("");
             built.setLibraryVersion("");
         } else {
@@ -60,8 +61,14 @@ public final class LettuceSettings {
                         .connectTimeout(deployment.connectTimeout())
                         .keepAlive(true)
                         .tcpNoDelay(true)
-                        .build());
-        NewerLettuceOptions.applyTo(options);
+                        .build())
+                // This queue only helps to remove commands from the middle, which Lockstep never does.
+                .useHashIndexQueue(false);
+        try {
+            options.maintNotificationsConfig(MaintNotificationsConfig.disabled());
+        } catch (LinkageError _) {
+            // Lettuce 6 has no maintenance notifications.
+        }
         if (!deployment.supportsHandshake()) {
             options.protocolVersion(ProtocolVersion.RESP2);
         }

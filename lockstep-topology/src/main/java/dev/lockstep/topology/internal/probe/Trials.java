@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,18 +29,11 @@ public final class Trials implements AutoCloseable {
      *
      * @param refusals for each node that rejects a login, messages that name the rejected nodes and the error replies
      * @param fixes the steps that repair the logins; they use only credentials that the primary has accepted
-     * @param refusalMessages the translatable form of {@code refusals}
      */
-    public record Logins(
-            Map<NodeAddress, List<String>> refusals, List<Fix> fixes, Map<NodeAddress, List<Message>> refusalMessages) {
+    public record Logins(Map<NodeAddress, List<Message>> refusals, List<Fix> fixes) {
 
         /** No login was rejected. */
         public static final Logins FINE = new Logins(Map.of(), List.of());
-
-        /** A result whose refusals are only known as text. */
-        public Logins(Map<NodeAddress, List<String>> refusals, List<Fix> fixes) {
-            this(refusals, fixes, mapAll(refusals, Message::verbatim));
-        }
     }
 
     /**
@@ -86,16 +78,8 @@ public final class Trials implements AutoCloseable {
             }
         }
         return new Logins(
-                mapAll(refusals, Message::toString),
-                check.decide(primary, nodes, nodes, /* demoted= */ false).fixes(),
-                refusals);
-    }
-
-    private static <A, B> Map<NodeAddress, List<B>> mapAll(Map<NodeAddress, List<A>> byNode, Function<A, B> mapper) {
-        Map<NodeAddress, List<B>> mapped = new TreeMap<>();
-        byNode.forEach(
-                (node, values) -> mapped.put(node, values.stream().map(mapper).toList()));
-        return mapped;
+                refusals,
+                check.decide(primary, nodes, nodes, /* demoted= */ false).fixes());
     }
 
     /** Whether the node serves unauthenticated clients, tested with {@code DBSIZE}. */
@@ -109,14 +93,9 @@ public final class Trials implements AutoCloseable {
     }
 
     /**
-     * Returns the ACL user that sentinels log in with, if this sentinel denies it vote requests. Null if it allows them, or rejects the
-     * test.
+     * Returns the ACL user that sentinels log in with, if this sentinel denies it vote requests; null if it allows them. Throws the error
+     * reply if the sentinel rejects the test.
      */
-    public @Nullable String userWithoutVote(NodeAddress sentinel) {
-        return SentinelVoteCheck.userWithoutVote(connections.sentinel(sentinel), connections.deployment());
-    }
-
-    /** As {@link #userWithoutVote}, but throws the error reply if the sentinel rejects the test. */
     public @Nullable String tryVote(NodeAddress sentinel) {
         return SentinelVoteCheck.tryVote(connections.sentinel(sentinel), connections.deployment());
     }

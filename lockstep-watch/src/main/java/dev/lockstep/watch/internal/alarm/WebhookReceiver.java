@@ -69,8 +69,7 @@ public final class WebhookReceiver implements AlarmReceiver {
     }
 
     /**
-     * The receiver of {@code --alarm-url}. For compatibility it ignores the proxy variables, since the proxy may be unable to reach the
-     * URL.
+     * The receiver of {@code --alarm-url}. It ignores the proxy variables, since the proxy may be unable to reach the URL.
      */
     public static WebhookReceiver plain(String url) {
         return new WebhookReceiver(AlarmFormat.JSON, () -> url, null, List.of(), Map.of());

@@ -49,20 +49,6 @@ public record Issue(
         Json.requireFields(code, where, seen, matters, cure, since, levelOf(severity));
     }
 
-    /** An issue whose texts cannot be translated. */
-    public Issue(
-            String code,
-            String severity,
-            String where,
-            @Nullable String shard,
-            @Nullable String server,
-            String seen,
-            String matters,
-            String cure,
-            Instant since) {
-        this(code, severity, where, shard, server, seen, matters, cure, since, false, null, null, null, null);
-    }
-
     /** Converts findings to issues, one per identity. An issue that is also in {@code before} keeps its start time. */
     public static List<Issue> fromFindings(List<Issue> before, List<Finding> findings, long nowMillis) {
         Map<List<String>, Instant> since = new LinkedHashMap<>();

@@ -38,7 +38,7 @@ public final class BackupMonitor {
         this.name = name;
         this.folder = backup.folder().toAbsolutePath().toString();
         this.reader = backup.reader();
-        this.report = new BackupReport(folder, null, null, null, null, null, null, List.of());
+        this.report = new BackupReport(folder, null, null, null, null, null, null, List.of(), null);
         this.issues = stored;
     }
 

@@ -505,7 +505,7 @@ public final class DeploymentMonitor {
 
     /** Sentences for the user: which client guarantees do not hold here, and which failovers cannot be detected. */
     private List<Message> limitations() {
-        List<Message> limitations = new ArrayList<>(Promises.describeMessages(topology.unkeptPromiseMessages()));
+        List<Message> limitations = new ArrayList<>(Promises.describe(topology.unkeptPromiseMessages()));
         if (topology.unkeptPromises().containsKey(Promise.LOSSES_REPORTED)) {
             boolean hasRunIds = topology.shards().stream().flatMap(Shard::nodes).anyMatch(node -> node.runId() != null);
             limitations.add(hasRunIds ? Message.of("watch.limit.run-id") : Message.of("watch.limit.no-run-id"));

@@ -26,7 +26,7 @@ class AlarmDispatcherTest {
     private final CopyRules rules = new CopyRules("<i>standby</i>", Duration.ofSeconds(10));
 
     private static CopyState behind(long millis) {
-        return new CopyState(1, "from", "to", "live", null, 1L, null, 1L, millis, null, null);
+        return new CopyState(1, "from", "to", "live", null, 1L, null, 1L, millis, null, null, null, null);
     }
 
     private List<Issue> lastingLag() {
@@ -53,7 +53,21 @@ class AlarmDispatcherTest {
     @Test
     void aWarningThatBecomesAnErrorIsNotResolved() {
         Issue warning = lastingLag().get(0);
-        Issue error = new Issue(warning.code(), "error", warning.where(), null, null, "", "", "", warning.since());
+        Issue error = new Issue(
+                warning.code(),
+                "error",
+                warning.where(),
+                null,
+                null,
+                "",
+                "",
+                "",
+                warning.since(),
+                false,
+                null,
+                null,
+                null,
+                null);
         assertThat(Alarm.forChanges("x", List.of(warning), List.of(error), Severity.WARN, 0))
                 .extracting(Alarm::status)
                 .containsExactly("firing");
@@ -91,7 +105,21 @@ class AlarmDispatcherTest {
 
     @Test
     void aCommandThatHangsAndReadsNothingOfALongAlarmCanBeEnded(@TempDir Path folder) {
-        Issue issue = new Issue("code", "warn", "where", null, null, "x".repeat(200_000), "", "", Instant.EPOCH);
+        Issue issue = new Issue(
+                "code",
+                "warn",
+                "where",
+                null,
+                null,
+                "x".repeat(200_000),
+                "",
+                "",
+                Instant.EPOCH,
+                false,
+                null,
+                null,
+                null,
+                null);
         Alarm alarm = Alarm.forChanges("x", List.of(), List.of(issue), Severity.WARN, 0)
                 .get(0);
         Path begun = folder.resolve("begun");

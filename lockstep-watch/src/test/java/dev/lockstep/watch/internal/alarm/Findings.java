@@ -12,11 +12,39 @@ final class Findings {
     private Findings() {}
 
     static Issue error(String code, String server) {
-        return new Issue(code, "error", server, "main", server, "it was seen", "It matters", "Mend it", Instant.EPOCH);
+        return new Issue(
+                code,
+                "error",
+                server,
+                "main",
+                server,
+                "it was seen",
+                "It matters",
+                "Mend it",
+                Instant.EPOCH,
+                false,
+                null,
+                null,
+                null,
+                null);
     }
 
     static Issue warning(String code, String server) {
-        return new Issue(code, "warn", server, "main", server, "it was seen", "It matters", "Mend it", Instant.EPOCH);
+        return new Issue(
+                code,
+                "warn",
+                server,
+                "main",
+                server,
+                "it was seen",
+                "It matters",
+                "Mend it",
+                Instant.EPOCH,
+                false,
+                null,
+                null,
+                null,
+                null);
     }
 
     static List<Alarm> firing(String name, Issue... issues) {

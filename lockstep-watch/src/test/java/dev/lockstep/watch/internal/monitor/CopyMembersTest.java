@@ -49,7 +49,8 @@ class CopyMembersTest {
     }
 
     private static CopyState state(String member, long lagMillis, String problem, Comparison comparison) {
-        return new CopyState(1, "from", "to", "live", null, 10L, null, 5L, lagMillis, problem, comparison, member);
+        return new CopyState(
+                1, "from", "to", "live", null, 10L, null, 5L, lagMillis, problem, comparison, member, null);
     }
 
     private static CopyState compared(int index, String verdict, long different) {
@@ -93,16 +94,18 @@ class CopyMembersTest {
         assertThat(view.reached()).isTrue();
         assertThat(view.findings()).isEmpty();
         assertThat(view.state())
-                .isEqualTo(new CopyState(1, "from", "to", "live", null, 30L, null, 15L, 700L, null, null));
+                .isEqualTo(new CopyState(1, "from", "to", "live", null, 30L, null, 15L, 700L, null, null, null, null));
         assertThat(meters()).contains("lockstep_sync_member_up{member=\"2\",name=\"large\"} 1");
     }
 
     @Test
     void oneMemberInItsFullCopyDecidesThePhase() {
-        CopyState copying = new CopyState(1, "from", "to", "full-copy", 9L, null, 60L, null, null, null, null, "1/3");
+        CopyState copying =
+                new CopyState(1, "from", "to", "full-copy", 9L, null, 60L, null, null, null, null, "1/3", null);
         states = List.of(live(0, 0), copying, live(2, 0));
         assertThat(once().state())
-                .isEqualTo(new CopyState(1, "from", "to", "full-copy", 9L, 20L, 60L, null, null, null, null));
+                .isEqualTo(
+                        new CopyState(1, "from", "to", "full-copy", 9L, 20L, 60L, null, null, null, null, null, null));
     }
 
     @Test

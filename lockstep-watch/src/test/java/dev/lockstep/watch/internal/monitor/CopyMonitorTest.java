@@ -83,7 +83,21 @@ class CopyMonitorTest {
             Threads.daemonFactory("answer")
                     .newThread(() -> answer(server, answer, endless))
                     .start();
-            Issue before = new Issue("copy-unreachable", "error", "the copy x", null, null, "", "", "", Instant.EPOCH);
+            Issue before = new Issue(
+                    "copy-unreachable",
+                    "error",
+                    "the copy x",
+                    null,
+                    null,
+                    "",
+                    "",
+                    "",
+                    Instant.EPOCH,
+                    false,
+                    null,
+                    null,
+                    null,
+                    null);
             URI url = URI.create("http://127.0.0.1:" + server.getLocalPort());
             CopyMonitor copy = new CopyMonitor("x", List.of(url), () -> null, Duration.ofSeconds(10), List.of(before));
             copy.poll(Runnable::run, Clock.systemUTC());

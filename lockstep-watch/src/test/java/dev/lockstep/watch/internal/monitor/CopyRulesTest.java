@@ -22,7 +22,7 @@ class CopyRulesTest {
     private long now = 10_000_000;
 
     private static CopyState state(Long lagMillis, String problem, Comparison comparison) {
-        return new CopyState(1, "from", "to", "live", null, 1L, null, 1L, lagMillis, problem, comparison);
+        return new CopyState(1, "from", "to", "live", null, 1L, null, 1L, lagMillis, problem, comparison, null, null);
     }
 
     private static CopyState compared(long second, String verdict, long different) {

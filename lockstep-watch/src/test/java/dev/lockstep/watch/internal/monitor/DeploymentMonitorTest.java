@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Message;
 import dev.lockstep.watch.internal.model.Issue;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -11,7 +12,16 @@ import org.junit.jupiter.api.Test;
 class DeploymentMonitorTest {
 
     private static List<Finding> outage(String shard) {
-        return List.of(new Finding("no-primary", Severity.ERROR, "a:1", shard, "a:1", "down", "No writes", "Start it"));
+        return List.of(Finding.of(
+                "no-primary",
+                Severity.ERROR,
+                shard,
+                "a:1",
+                new Finding.Text(
+                        Message.verbatim("a:1"),
+                        Message.verbatim("down"),
+                        Message.verbatim("No writes"),
+                        Message.verbatim("Start it"))));
     }
 
     private static List<Issue> diagnosed(String shard) {
