@@ -44,7 +44,7 @@ record HelpGroup(String heading, List<String> names) {
                 List.of(group(COMMON, "--watch --json --fail-on"), group("Backup checks", "--backup --backup-age"));
             case "doctor" ->
                 List.of(
-                        group(COMMON, "--explain --fix-script --format --json --fail-on --accept"),
+                        group(COMMON, "--explain --fix-script --json --fail-on --accept"),
                         group("Backup checks", "--backup --backup-age"));
             case "watch" ->
                 List.of(

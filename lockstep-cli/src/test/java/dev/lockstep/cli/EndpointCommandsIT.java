@@ -61,7 +61,7 @@ class EndpointCommandsIT {
         assertThat(run.code()).as(run.out() + run.err()).isZero();
         assertThat(run.out() + run.err())
                 .doesNotContain("null", "Exception", " down ", "redis-cli", "CONFIG SET", "announce", "NEW_HOST");
-        return run.out();
+        return run.unwrapped();
     }
 
     @Test
@@ -73,7 +73,10 @@ class EndpointCommandsIT {
                     .contains("Affected: reads from replicas");
             assertThat(calm("doctor", endpoint))
                     .contains("does not support CONFIG GET", "Affected: reads from replicas")
-                    .containsPattern("reports it as in sync \\(.*users-differ");
+                    .contains("reports it as in sync");
+            assertThat(Run.of("doctor", "--explain", "users-differ", endpoint.uri())
+                            .unwrapped())
+                    .containsPattern("Not checked on .*reports it as in sync");
 
             JsonNode status = json(Run.of("status", "--json", endpoint.uri()));
             assertThat(status.at("/shards/0/replicas/0/hidden").asBoolean()).isTrue();
@@ -88,7 +91,10 @@ class EndpointCommandsIT {
         try (LocalEndpoint endpoint = LocalEndpoint.like(EndpointKind.TWEMPROXY).start(servers.primary())) {
             assertThat(calm("status", endpoint))
                     .contains("Not checked:", "no-primary", "writes-refused", "replica-behind");
-            assertThat(calm("doctor", endpoint)).contains("1 server answered", "memory-full", "durable writes");
+            assertThat(calm("doctor", endpoint)).contains("1 server answered", "checks skipped", "durable writes");
+            assertThat(Run.of("doctor", "--explain", "memory-full", endpoint.uri())
+                            .out())
+                    .contains("Not checked on");
 
             Run switchover = Run.of("switchover", endpoint.uri());
             assertThat(switchover.code()).isEqualTo(1);
@@ -120,9 +126,9 @@ class EndpointCommandsIT {
             Run run = Run.of("doctor", endpoint.uri());
 
             assertThat(run.code()).isEqualTo(3);
-            assertThat(run.out())
-                    .contains("ERROR  writes-refused", "provider's console")
-                    .doesNotContain("redis-cli", "NOTE  no-replica");
+            assertThat(run.unwrapped())
+                    .contains("ERROR writes-refused", "provider's console")
+                    .doesNotContain("redis-cli", "NOTE no-replica");
         }
     }
 
@@ -138,10 +144,10 @@ class EndpointCommandsIT {
 
             assertThat(List.of(status, doctor)).allSatisfy(run -> {
                 assertThat(run.code()).isZero();
-                assertThat(run.out())
+                assertThat(run.unwrapped())
                         .contains("the user is not allowed to run CLIENT ID", "connects as a different user");
             });
-            assertThat(doctor.out()).contains("REPLICAOF").doesNotContain("provider", "Not checked");
+            assertThat(Run.of("doctor", "--explain", "no-replica", uri).out()).contains("REPLICAOF").doesNotContain("provider", "Not checked");
         }
     }
 
@@ -197,7 +203,7 @@ class EndpointCommandsIT {
             assertThat(List.of(Run.of("doctor", proxy.uri()), Run.of("status", "--fail-on", "error", proxy.uri())))
                     .allSatisfy(run -> {
                         assertThat(run.code()).isEqualTo(3);
-                        assertThat(run.out()).contains("cannot reach a primary for 16 of 16 test reads");
+                        assertThat(run.unwrapped()).contains("cannot reach a primary for 16 of 16 test reads");
                     });
             assertThat(Run.of("status", proxy.uri()).code()).isEqualTo(4);
         }
@@ -226,7 +232,7 @@ class EndpointCommandsIT {
             assertThat(status.at("/kind").asString()).isEqualTo("cluster");
             assertThat(status.at("/uri").asString()).isEqualTo(endpoint.uri());
             assertThat(Run.of("doctor", endpoint.uri()).out())
-                    .startsWith(endpoint.uri())
+                    .startsWith("| " + endpoint.uri())
                     .contains("few-primaries");
 
             LocalServer replica = cluster.replicas(cluster.primary(0)).get(0);

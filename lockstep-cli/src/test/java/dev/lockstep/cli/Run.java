@@ -7,6 +7,11 @@ import picocli.CommandLine;
 /** One command run inside this JVM: how it ended and what it printed. */
 public record Run(int code, String out, String err) {
 
+    /** The output with the wrapped lines of a report joined. */
+    public String unwrapped() {
+        return out.replace("\n|     ", " ");
+    }
+
     public static Run of(String... args) {
         return of(Main.commandLineFor(args), args);
     }

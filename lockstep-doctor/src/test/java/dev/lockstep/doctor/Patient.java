@@ -34,7 +34,7 @@ final class Patient {
         return report;
     }
 
-    /** The short report shows only the first line of a fix. */
+    /** The report shows only the first line of a fix. */
     static void assertHasSummary(Finding finding) {
         assertThat(finding.fixSummary()).as(finding.code()).matches("[A-Z][a-z].*[^:]");
     }

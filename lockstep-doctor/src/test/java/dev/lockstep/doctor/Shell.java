@@ -52,7 +52,7 @@ final class Shell {
 
     /** Pastes the cure as the doctor prints it. Its choices must not run. */
     void paste(String cure) {
-        run(cure.lines().map(ShellText::pastable).toList());
+        run(cure.lines().map(Shell::asShellLine).toList());
     }
 
     /** Runs the choices too. */
@@ -153,7 +153,11 @@ final class Shell {
 
     private static List<String> withChoices(String cure) {
         return cure.lines()
-                .map(line -> ShellText.isDecision(line) ? taken(line) : ShellText.pastable(line))
+                .map(line -> ShellText.isDecision(line) ? taken(line) : asShellLine(line))
                 .toList();
+    }
+
+    private static String asShellLine(String line) {
+        return ShellText.isCommand(line) || ShellText.isDecision(line) ? line : ShellText.remark(line);
     }
 }

@@ -4,12 +4,9 @@ import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Report;
-import dev.lockstep.topology.internal.ShellText;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.stream.Stream;
-import org.jline.utils.AttributedString;
 import org.jspecify.annotations.Nullable;
 
 /** Removes the findings suppressed by {@code --accept} from the reports of {@code doctor}, and collects them for a separate list. */
@@ -54,20 +51,5 @@ final class AcceptedFindings {
 
     List<Entry> accepted() {
         return List.copyOf(accepted);
-    }
-
-    /** A heading and one line for each accepted finding; empty if nothing was accepted. */
-    List<AttributedString> lines() {
-        // seen() is the finding's description, and remark() makes the line harmless if it is pasted into a shell.
-        Stream<String> entries = accepted.stream()
-                .map(each -> "  "
-                        + ShellText.remark(each.name + ": " + each.finding.code() + " at " + each.finding.where()
-                                + (each.until == null ? "" : ", until " + each.until) + ": "
-                                + each.finding.seen().replace('\n', ' ')));
-        return accepted.isEmpty()
-                ? List.of()
-                : Stream.concat(Stream.of("Accepted:"), entries)
-                        .map(AttributedString::new)
-                        .toList();
     }
 }

@@ -52,12 +52,6 @@ import picocli.CommandLine.Parameters;
         })
 public final class DoctorCommand implements Callable<Integer> {
 
-    private enum Format {
-        AUTO,
-        SHORT,
-        LONG
-    }
-
     @Parameters(
             paramLabel = "[NAME=]URI",
             arity = "0..*",
@@ -77,13 +71,6 @@ public final class DoctorCommand implements Callable<Integer> {
             description =
                     "Print the fixes as a shell script. Risky commands run only if" + " you enable them in the script.")
     private boolean fixScript;
-
-    @Option(
-            names = "--format",
-            paramLabel = "FORMAT",
-            description = "Report format: short, long (includes the fix commands) or auto. Default: auto (short on a"
-                    + " terminal, otherwise long).")
-    private Format format = Format.AUTO;
 
     @Option(
             names = "--fail-on",
@@ -111,7 +98,7 @@ public final class DoctorCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        List<String> forms = Stream.of("--json", "--explain", "--fix-script", "--format")
+        List<String> forms = Stream.of("--json", "--explain", "--fix-script")
                 .filter(common::isGiven)
                 .toList();
         if (forms.size() > 1) {
@@ -154,20 +141,16 @@ public final class DoctorCommand implements Callable<Integer> {
     }
 
     private ExitCode run(Output output, AcceptedFindings accepted) {
-        boolean isShort = format == Format.AUTO ? Output.isTerminal(1) : format == Format.SHORT;
-        boolean isLong = !isShort && !output.isJson() && !fixScript && explain == null;
+        // A person wants the advice now. A short failover must not fail a script.
+        boolean isInteractive = Output.isTerminal(1);
         List<Report> reports = new ArrayList<>();
         List<NamedReport> namedReports = new ArrayList<>();
         for (NamedDeployment each : deployments) {
-            // A person wants the advice now. For a script, a short failover has never been a failure.
             Report report = accepted.filter(
-                    each.name(), isShort ? Doctor.examineNow(each.deployment) : Doctor.examine(each.deployment));
+                    each.name(), isInteractive ? Doctor.examineNow(each.deployment) : Doctor.examine(each.deployment));
             NamedReport named = new NamedReport(each.givenName, report);
             namedReports.add(named);
             reports.add(named.forText());
-            if (isLong) {
-                output.lines(DoctorText.lines(named.forText()));
-            }
         }
         List<BackupReport> backups = backupFolders.stream()
                 .map(folder -> accepted.filter(folder.toString(), backupAge.examine(folder)))
@@ -177,10 +160,7 @@ public final class DoctorCommand implements Callable<Integer> {
                 .flatMap(List::stream)
                 .toList();
         output.result(new Facts(1, namedReports, backups, accepted.accepted()), stdout -> {
-            if (isLong) {
-                backups.forEach(backup -> stdout.lines(DoctorText.lines(backup)));
-                stdout.lines(accepted.lines());
-            } else if (fixScript) {
+            if (fixScript) {
                 FixScript.header().forEach(stdout::line);
                 reports.forEach(report ->
                         FixScript.lines(report.deployment(), report.findings()).forEach(stdout::line));
@@ -240,7 +220,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
             @JsonUnwrapped Report report) {
 
-        /** The name follows the URI, since a shell would run the first word of a pasted line. */
+        /** The report with the name after its URI. */
         Report forText() {
             return name == null
                     ? report

@@ -2,7 +2,10 @@ package dev.lockstep.cli.operate;
 
 import static dev.lockstep.topology.internal.ShellText.GUTTER;
 import static org.jline.utils.AttributedStyle.BOLD;
+import static org.jline.utils.AttributedStyle.CYAN;
 import static org.jline.utils.AttributedStyle.DEFAULT;
+import static org.jline.utils.AttributedStyle.RED;
+import static org.jline.utils.AttributedStyle.YELLOW;
 
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
@@ -22,10 +25,13 @@ import org.jline.utils.AttributedStringBuilder;
 import org.jline.utils.AttributedStyle;
 
 /**
- * Formats the short report of {@code lockstep doctor}, and its {@code --explain}. Every line begins with {@code |}, which is a syntax error
+ * Formats the report of {@code lockstep doctor}, and its {@code --explain}. Every line begins with {@code |}, which is a syntax error
  * in any shell. So pasting it runs nothing, and the text needs no quotes.
  */
 final class DoctorSummary {
+
+    static final String FAILOVER_FINISHING =
+            "a failover is finishing, and the replicas are switching to the new primary";
 
     private static final int MAX_COLUMNS = 100;
     private static final int MIN_COLUMNS = 40;
@@ -40,7 +46,7 @@ final class DoctorSummary {
 
     /** @param terminalColumns the terminal's width; 0 if unknown */
     DoctorSummary(int terminalColumns) {
-        columns = terminalColumns <= 0 ? MAX_COLUMNS : Math.max(MIN_COLUMNS, Math.min(MAX_COLUMNS, terminalColumns));
+        columns = terminalColumns <= 0 ? MAX_COLUMNS : Math.clamp(terminalColumns, MIN_COLUMNS, MAX_COLUMNS);
     }
 
     /** Wraps one line of another report behind the gutter. */
@@ -58,13 +64,13 @@ final class DoctorSummary {
         List<Finding> findings = report.findings().stream()
                 .filter(finding -> !finding.awaitsFailover())
                 .toList();
-        String totals = DoctorText.totals(report.servers(), findings);
+        String totals = totals(report.servers(), findings);
         boolean fitsOneLine = GUTTER.length() + report.deployment().length() + 2 + totals.length() <= columns;
         blankLine().paragraph("", report.deployment(), BOLD, fitsOneLine ? "  " + totals : "");
         text("", fitsOneLine ? "" : totals);
         if (findings.size() < report.findings().size()
                 && findings.stream().noneMatch(finding -> finding.code().equals("no-primary"))) {
-            blankLine().text("", "NOTE: " + DoctorText.FAILOVER_FINISHING);
+            blankLine().text("", "NOTE: " + FAILOVER_FINISHING);
         }
         List<Finding> errors = withSeverity(findings, Severity.ERROR);
         addGrouped(errors);
@@ -141,7 +147,7 @@ final class DoctorSummary {
                     .forEach((code, same) -> paragraph(
                             "",
                             "WARN " + code,
-                            DoctorText.style(Severity.WARN),
+                            style(Severity.WARN),
                             ": " + same.get(0).seen()
                                     + (same.size() == 1 ? "" : " (and " + (same.size() - 1) + " more)")));
         }
@@ -154,7 +160,7 @@ final class DoctorSummary {
         if (!notes.isEmpty() && lines.size() > MAX_LINES) {
             lines.subList(before, lines.size()).clear();
             String codes = notes.stream().map(Finding::code).distinct().collect(Collectors.joining(", "));
-            blankLine().paragraph("", "NOTE", DoctorText.style(Severity.NOTE), " " + codes);
+            blankLine().paragraph("", "NOTE", style(Severity.NOTE), " " + codes);
         }
     }
 
@@ -195,11 +201,7 @@ final class DoctorSummary {
     }
 
     private void heading(Finding finding) {
-        paragraph(
-                "",
-                finding.severity() + " " + finding.code(),
-                DoctorText.style(finding.severity()),
-                ": " + finding.seen());
+        paragraph("", finding.severity() + " " + finding.code(), style(finding.severity()), ": " + finding.seen());
     }
 
     private DoctorSummary blankLine() {
@@ -251,5 +253,26 @@ final class DoctorSummary {
     private static int wordEnd(String text, int from) {
         int space = text.indexOf(' ', from);
         return space < 0 ? text.length() : space;
+    }
+
+    private static String totals(int servers, List<Finding> findings) {
+        return Plural.of(servers, "server") + " answered: " + count(findings, Severity.ERROR, "error") + ", "
+                + count(findings, Severity.WARN, "warning") + ", " + count(findings, Severity.NOTE, "note");
+    }
+
+    private static String count(List<Finding> findings, Severity severity, String noun) {
+        return Plural.of(
+                findings.stream()
+                        .filter(finding -> finding.severity() == severity)
+                        .count(),
+                noun);
+    }
+
+    private static AttributedStyle style(Severity severity) {
+        return switch (severity) {
+            case ERROR -> DEFAULT.foreground(RED);
+            case WARN -> DEFAULT.foreground(YELLOW);
+            case NOTE -> DEFAULT.foreground(CYAN);
+        };
     }
 }

@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * Formats the fixes of {@code lockstep doctor} as a shell script. It runs the same commands as a pasted report. An interactive zsh has no
- * comments, so the script's safety does not rest on them: prose is quoted where needed, and risky commands are inside {@code if false}.
+ * Formats the fixes of {@code lockstep doctor} as a shell script. An interactive zsh has no comments, so the script's safety does not
+ * rest on them: prose is quoted where needed, and risky commands are inside {@code if false}.
  */
 final class FixScript {
 

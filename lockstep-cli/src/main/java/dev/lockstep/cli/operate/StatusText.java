@@ -12,12 +12,18 @@ import dev.lockstep.cli.operate.DeploymentStatus.SentinelStatus;
 import dev.lockstep.cli.operate.DeploymentStatus.ShardStatus;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
+import dev.lockstep.doctor.NotChecked;
+import dev.lockstep.doctor.Promises;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.ShellText;
 import java.util.ArrayList;
 import java.util.Iterator;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import org.jline.utils.AttributedString;
@@ -39,7 +45,7 @@ final class StatusText {
         return lines(status, ShellText::quoteUnsafe, List::of);
     }
 
-    /** The form for a terminal. Like the short report of {@code doctor}, it puts prose behind a gutter instead of quoting it. */
+    /** The form for a terminal. Like the report of {@code doctor}, it puts prose behind a gutter instead of quoting it. */
     static List<AttributedString> terminalLines(DeploymentStatus status, int columns) {
         return lines(status, ShellText::oneLine, line -> DoctorSummary.wrap(line, columns));
     }
@@ -56,7 +62,7 @@ final class StatusText {
             lines.add(AttributedString.EMPTY);
             lines.addAll(sentinels(status.sentinels()).lines());
         }
-        DoctorText.limitations(status.notChecked(), status.unkeptPromises(), escape)
+        limitations(status.notChecked(), status.unkeptPromises(), escape)
                 .forEach(line -> lines.addAll(line.isEmpty() ? List.of(line) : layout.apply(line)));
         return lines;
     }
@@ -82,7 +88,7 @@ final class StatusText {
         }
         if (findings.size() < status.findings().size()
                 && findings.stream().noneMatch(finding -> finding.kind().equals("no-primary"))) {
-            lines.add(new AttributedString("NOTE: " + DoctorText.FAILOVER_FINISHING));
+            lines.add(new AttributedString("NOTE: " + DoctorSummary.FAILOVER_FINISHING));
         }
         if (!findings.stream().allMatch(FindingStatus::failoverExpected)) {
             lines.add(new AttributedString("For risks and fixes, run lockstep doctor"));
@@ -198,5 +204,35 @@ final class StatusText {
 
     private static String formatNumber(@Nullable Long number, String unit) {
         return number == null ? UNKNOWN : String.format(Locale.ROOT, "%,d", number) + unit;
+    }
+
+    /** Lists the skipped checks and the client guarantees that this deployment does not support. Empty if there are none. */
+    private static List<AttributedString> limitations(
+            List<NotChecked> notChecked, Map<Promise, Message> unsupported, UnaryOperator<String> escape) {
+        List<AttributedString> lines = new ArrayList<>();
+        appendNotChecked(notChecked, escape, lines);
+        if (!unsupported.isEmpty()) {
+            lines.add(AttributedString.EMPTY);
+            Promises.describe(unsupported)
+                    .forEach(text -> lines.add(new AttributedString(escape.apply(text.toString()))));
+        }
+        return lines;
+    }
+
+    /** One line for each server and reason. */
+    private static void appendNotChecked(
+            List<NotChecked> notChecked, UnaryOperator<String> escape, List<AttributedString> lines) {
+        Map<String, List<String>> codesByReason = new LinkedHashMap<>();
+        for (NotChecked rule : notChecked) {
+            codesByReason
+                    .computeIfAbsent(rule.where() + ": " + rule.why(), why -> new ArrayList<>())
+                    .add(rule.code());
+        }
+        if (!codesByReason.isEmpty()) {
+            lines.add(AttributedString.EMPTY);
+            lines.add(new AttributedString("Not checked:"));
+            codesByReason.forEach((why, codes) ->
+                    lines.add(new AttributedString("  " + escape.apply(why + " (" + String.join(", ", codes) + ")"))));
+        }
     }
 }

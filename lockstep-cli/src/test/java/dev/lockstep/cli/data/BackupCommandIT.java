@@ -97,7 +97,10 @@ class BackupCommandIT {
             }
             assertThat(Run.of("verify", folder, "--max-age=26h").code()).isEqualTo(3);
             assertThat(Run.of("doctor", from, "--backup", folder).out())
-                    .contains("WARN  no-backup", "WARN  backup-damaged", "lockstep verify " + folder);
+                    .contains("WARN no-backup", "WARN backup-damaged");
+            assertThat(Run.of("doctor", from, "--backup", folder, "--fix-script")
+                            .out())
+                    .contains("lockstep verify " + folder);
             assertThat(Run.of("verify", folder).code()).isEqualTo(3);
             assertThat(Run.of("verify", folder, "--json").code()).isEqualTo(3);
 

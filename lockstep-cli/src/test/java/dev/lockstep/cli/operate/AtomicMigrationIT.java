@@ -37,7 +37,10 @@ class AtomicMigrationIT {
             assertThat(status.out()).contains(notes);
             assertThat(status.code()).as(status.out()).isZero();
             Run doctor = Run.of("doctor", redis.uri());
-            assertThat(doctor.out()).contains(notes);
+            assertThat(doctor.out()).contains("slot-migration");
+            assertThat(Run.of("doctor", "--explain", "slot-migration", redis.uri())
+                            .unwrapped())
+                    .contains(notes);
             assertThat(doctor.code()).as(doctor.out()).isEqualTo(doctorCode);
 
             for (LocalServer primary : List.of(from, to)) {

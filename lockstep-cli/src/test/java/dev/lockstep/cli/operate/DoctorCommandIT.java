@@ -18,9 +18,9 @@ class DoctorCommandIT {
         try (LocalDeployment group = LocalRedis.sentinel().password("s3cret").start()) {
             Run well = Run.of("doctor", group.uri());
             assertThat(well.out())
-                    .startsWith('"' + group.maskedUri() + '"')
-                    .contains("6 servers answered: 0 errors, 0 warnings", "NOTE  loss-now")
-                    .doesNotContain("s3cret", "Not checked");
+                    .startsWith("| " + group.maskedUri())
+                    .contains("6 servers answered: 0 errors, 0 warnings", "NOTE loss-now")
+                    .doesNotContain("s3cret", "skipped");
             assertThat(well.code()).isZero();
             assertThat(Run.of("doctor", "--fail-on", "note", group.uri()).code())
                     .isEqualTo(3);
@@ -35,8 +35,14 @@ class DoctorCommandIT {
             Run accepted =
                     Run.of("doctor", "shop=" + group.uri(), "--accept", "shop=passwords-differ until 2999-01-01");
             assertThat(accepted.code()).isZero();
-            assertThat(accepted.out())
-                    .contains("Accepted:", "shop: passwords-differ at ", "until 2999-01-02T00:00:00Z");
+            assertThat(accepted.out()).contains("Accepted: passwords-differ");
+            Run acceptedAsJson = Run.of(
+                    "doctor", "--json", "shop=" + group.uri(), "--accept", "shop=passwords-differ until 2999-01-01");
+            assertThat(JsonMapper.shared()
+                            .readTree(acceptedAsJson.out())
+                            .at("/accepted/0/until")
+                            .asString())
+                    .isEqualTo("2999-01-02T00:00:00Z");
             assertThat(Run.of("doctor", group.uri(), "--accept", "shop=passwords-differ")
                             .err())
                     .contains("Expected one of: mymaster");
@@ -47,8 +53,7 @@ class DoctorCommandIT {
     void aGivenNameIsPrintedInEachFormat() {
         try (LocalDeployment server = LocalRedis.standalone().start()) {
             String named = "shop=" + server.uri();
-            assertThat(Run.of("doctor", named).out()).startsWith('"' + server.uri() + " (shop)\"\n");
-            assertThat(Run.of("doctor", "--format", "short", named).out()).startsWith("| " + server.uri() + " (shop)");
+            assertThat(Run.of("doctor", named).out()).startsWith("| " + server.uri() + " (shop)");
             assertThat(Run.of("doctor", "--fix-script", named).out()).contains("--- " + server.uri() + ", shop");
 
             JsonNode reports = JsonMapper.shared()
@@ -64,15 +69,15 @@ class DoctorCommandIT {
     void where_nobody_answers_it_says_so_and_ends_as_others_do() {
         Run run = Run.of("doctor", "redis://127.0.0.1:1?timeout=3s");
         assertThat(run.code()).isEqualTo(4);
-        assertThat(run.out()).contains("ERROR  no-primary");
+        assertThat(run.out()).contains("ERROR no-primary");
     }
 
     @Test
-    void theShortReportFitsAScreenAndTheDetailsComeOnRequest() {
+    void theReportFitsAScreenAndTheDetailsComeOnRequest() {
         LocalRedis plan =
                 LocalRedis.standalone().replicas(1).config("appendonly", "no").config("save", "\"\"");
         try (LocalDeployment pair = plan.start()) {
-            String report = Run.of("doctor", "--format", "short", pair.uri()).out();
+            String report = Run.of("doctor", pair.uri()).out();
             assertThat(report)
                     .contains("WARN empty-restart: ", "Risk: ", "Fix: ")
                     .doesNotContain("redis-cli", "\"", "\\");
@@ -90,6 +95,21 @@ class DoctorCommandIT {
                     .contains("appendonly yes && until", "min-replicas-to-write 1")
                     .doesNotContain("eval");
             assertThat(script.replaceAll("(?s)if false; then.*?\\nfi\\n", "")).doesNotContain("redis-cli");
+        }
+    }
+
+    @Test
+    void aPipeGetsTheReportOfATerminalInWhichNoLineRuns() {
+        try (LocalDeployment pair = LocalRedis.standalone().replicas(1).start()) {
+            pair.replicas().getFirst().command("CONFIG", "SET", "replica-read-only", "no");
+
+            String report = Run.of("doctor", pair.uri()).out();
+
+            assertThat(report)
+                    .contains("WARN replica-writable: ", "--fix-script")
+                    .doesNotContain("redis-cli");
+            assertThat(report.lines()).allMatch(line -> line.startsWith("|"));
+            assertThat(Run.of("doctor", "--format", "long", pair.uri()).err()).contains("Unknown option --format");
         }
     }
 

@@ -4,9 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.cli.Run;
+import dev.lockstep.doctor.Doctor;
+import dev.lockstep.doctor.Report;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.Deployment;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Tag;
@@ -25,15 +28,20 @@ class FailoverAdviceIT {
         return uri.contains("#") ? uri.replace("#", "?timeout=2s#") : uri + "?timeout=2s";
     }
 
+    /** All that doctor says about a missing primary. */
+    private static String explained(String uri) {
+        return Run.of("doctor", "--explain", "no-primary", uri).unwrapped();
+    }
+
     private static void assertAdvisesToWait(LocalDeployment deployment, String who) {
         String advice = "Wait\\. " + who + " will fail over in about \\d+ s";
         Run doctor = Run.of("doctor", uri(deployment));
-        assertThat(doctor.out()).containsPattern(advice).doesNotContain(MANUAL_STEPS);
+        assertThat(doctor.unwrapped()).containsPattern(advice).doesNotContain("replica-behind");
         assertThat(doctor.code()).isEqualTo(3);
 
-        assertThat(Run.of("doctor", "--format", "short", uri(deployment)).out())
+        assertThat(Run.of("doctor", "--explain", "no-primary", uri(deployment)).unwrapped())
                 .containsPattern(advice)
-                .doesNotContain("replica-behind");
+                .doesNotContain(MANUAL_STEPS);
         assertThat(Run.of("status", uri(deployment)).out())
                 .containsPattern(advice)
                 .doesNotContain("WARNING", "lockstep doctor");
@@ -54,8 +62,9 @@ class FailoverAdviceIT {
         try (LocalDeployment group = plan.start()) {
             group.primary().kill();
 
-            for (String command : List.of("doctor", "status")) {
-                assertThat(Run.of(command, uri(group)).out())
+            for (String out :
+                    List.of(explained(uri(group)), Run.of("status", uri(group)).out())) {
+                assertThat(out)
                         .contains("Wait only if", "sentinel rename-command", "(SLAVEOF)", "will fail over in about")
                         .doesNotContain("Wait. ");
             }
@@ -68,13 +77,13 @@ class FailoverAdviceIT {
             LocalServer primary = group.primary();
             LocalServer replica = group.replicas().get(0);
             primary.command("REPLICAOF", primary.host(), Integer.toString(primary.port()));
-            assertThat(Run.of("doctor", uri(group)).out())
+            assertThat(Run.of("doctor", uri(group)).unwrapped())
                     .contains(
                             primary.port() + ": the server replicates from itself, which is a replication loop",
                             "end the loop with REPLICAOF");
 
             primary.command("REPLICAOF", replica.host(), Integer.toString(replica.port()));
-            assertThat(Run.of("doctor", uri(group)).out())
+            assertThat(Run.of("doctor", uri(group)).unwrapped())
                     .contains("replicates from itself through " + replica.host() + ":" + replica.port());
         }
     }
@@ -97,7 +106,7 @@ class FailoverAdviceIT {
             cluster.primary(0).pause();
 
             await().atMost(DETECTION).until(() -> {
-                String out = Run.of("doctor", uri(cluster)).out();
+                String out = explained(uri(cluster));
                 assertThat(out).doesNotContain(MANUAL_STEPS);
                 return out.contains("Wait. The cluster will fail over");
             });
@@ -113,7 +122,7 @@ class FailoverAdviceIT {
             cluster.primary(0).kill();
             last.kill();
 
-            assertThat(Run.of("doctor", uri(cluster)).out())
+            assertThat(explained(uri(cluster)))
                     .contains(
                             "a majority of the primaries must vote, but only 1 of 3 is up", "CLUSTER FAILOVER TAKEOVER")
                     .doesNotContain("Wait.");
@@ -136,8 +145,7 @@ class FailoverAdviceIT {
                     .orElseThrow();
 
             await().atMost(DETECTION)
-                    .untilAsserted(() -> assertThat(Run.of("doctor", "redis-cluster://127.0.0.1:" + other.port())
-                                    .out())
+                    .untilAsserted(() -> assertThat(explained("redis-cluster://127.0.0.1:" + other.port()))
                             .contains("a node with a new ID", "CLUSTER FAILOVER FORCE"));
         }
     }
@@ -164,20 +172,20 @@ class FailoverAdviceIT {
             cluster.primary(0).kill();
 
             await().atMost(DETECTION)
-                    .untilAsserted(() -> assertThat(Run.of("doctor", "--format", "short", uri(cluster))
-                                    .out())
-                            .contains("Automatic failover is not possible", "ERROR cluster-down"));
+                    .untilAsserted(
+                            () -> assertThat(Run.of("doctor", uri(cluster)).out())
+                                    .contains("Automatic failover is not possible", "ERROR cluster-down"));
         }
     }
 
     @Test
-    void theShortReportDoesNotSitOutTheFailover() {
+    void theReportForATerminalDoesNotSitOutTheFailover() {
         try (LocalDeployment group = LocalRedis.sentinel().downAfter(DETECTION).start()) {
             group.primary().kill();
 
-            assertThat(Run.of("doctor", "--format", "short", group.uri().replace("#", "?timeout=10m#"))
-                            .out())
-                    .contains("Wait. ");
+            Report report = Doctor.examineNow(Deployment.parse(group.uri().replace("#", "?timeout=10m#")));
+
+            assertThat(new DoctorSummary(0).add(report).lines().toString()).contains("Wait. ");
         }
     }
 
@@ -192,9 +200,8 @@ class FailoverAdviceIT {
             replica.restart();
 
             await().atMost(DETECTION)
-                    .untilAsserted(
-                            () -> assertThat(Run.of("doctor", uri(cluster)).out())
-                                    .contains("no replica has synced since its restart", "Warning: the best replica"));
+                    .untilAsserted(() -> assertThat(explained(uri(cluster)))
+                            .contains("no replica has synced since its restart", "Warning: the best replica"));
         }
     }
 

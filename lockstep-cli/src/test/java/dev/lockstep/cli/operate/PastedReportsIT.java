@@ -108,8 +108,6 @@ class PastedReportsIT {
         Finding finding = finding(reported);
         StringWriter text = new StringWriter();
         Output output = PlainOutput.to(new PrintWriter(text), new PrintWriter(text));
-        List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", Message.verbatim(reported)));
-        output.lines(DoctorText.lines(new Report("redis://a?b=1&c=2", 1, List.of(finding), unchecked, Map.of())));
         output.line("lockstep: "
                 + FailureHandler.makeShellSafe("Refused: " + reported + ":\n  " + decision + "\nNothing was changed"));
         PreflightSample.print(reported, output);
@@ -131,7 +129,7 @@ class PastedReportsIT {
     @MethodSource("shells")
     void no_sentence_and_no_decision_runs(List<String> shell) throws Exception {
         String all = AWKWARD.stream().map(PastedReportsIT::printed).collect(Collectors.joining());
-        assertThat(paste(shell, all)).hasSameSizeAs(AWKWARD).containsOnly("safe");
+        assertThat(paste(shell, all)).isEmpty();
     }
 
     @ParameterizedTest
@@ -156,20 +154,6 @@ class PastedReportsIT {
         assertThat(paste(shell, all)).isEqualTo(words);
     }
 
-    /** In one list, as zsh runs a paste. A glob that matches no file would skip the rest of it. */
-    @ParameterizedTest
-    @MethodSource("shells")
-    void aMaskedPasswordDoesNotStopTheFixes(List<String> shell) throws Exception {
-        String report =
-                DoctorText.lines(new Report("redis://:***@a", 1, List.of(finding("why?")), List.of(), Map.of()))
-                        .stream()
-                        .map(Object::toString)
-                        .filter(line -> !line.isBlank() && !line.strip().startsWith("#"))
-                        .collect(Collectors.joining("; "));
-
-        assertThat(paste(shell, report)).containsExactly("safe");
-    }
-
     @Test
     void ordinaryProseNeedsNoQuotesInTheScriptOrAtATerminal() {
         Finding finding = finding("the primary's AOF is off (appendonly no); enable it");
@@ -186,7 +170,7 @@ class PastedReportsIT {
     /** A script ends at its first syntax error, so each line gets a subshell. */
     @ParameterizedTest
     @MethodSource("shells")
-    void noLineOfTheShortReportRuns(List<String> shell) throws Exception {
+    void noLineOfTheReportRuns(List<String> shell) throws Exception {
         DoctorSummary summary = new DoctorSummary(40);
         for (String reported : AWKWARD) {
             List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", Message.verbatim(reported)));

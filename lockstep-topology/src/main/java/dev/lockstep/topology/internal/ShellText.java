@@ -88,9 +88,4 @@ public final class ShellText {
     public static String remark(String text) {
         return ": " + quoteUnsafeAndGlobs(text);
     }
-
-    /** A command or a decision as it is, and any other line as a {@link #remark}. */
-    public static String pastable(String line) {
-        return isCommand(line) || isDecision(line) ? line : remark(line);
-    }
 }
