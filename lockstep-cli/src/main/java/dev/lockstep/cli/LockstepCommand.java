@@ -32,7 +32,7 @@ import picocli.CommandLine.Mixin;
             "  1    failure, or an inconclusive result",
             "  2    usage error",
             "  3    data differs, a guarantee was violated (INVALID), or --fail-on matched",
-            "  4    cannot connect",
+            "  4    cannot connect, or a server is not ready",
             "  130  interrupted before completion"
         })
 final class LockstepCommand implements Callable<Integer> {

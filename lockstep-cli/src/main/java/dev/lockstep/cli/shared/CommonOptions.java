@@ -84,8 +84,7 @@ public final class CommonOptions {
     /**
      * Sets up logging, and returns where to print.
      *
-     * @param asService whether the command runs as a service. Events and failures are then logged with timestamps, and a server that is not
-     *     ready gives exit code 4 (cannot connect) instead of 1
+     * @param asService whether the command runs as a service. Events and failures are then logged with timestamps
      */
     public Output output(boolean asService) {
         service = asService;

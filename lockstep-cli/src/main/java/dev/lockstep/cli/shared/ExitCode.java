@@ -10,7 +10,7 @@ public enum ExitCode {
     USAGE(2),
     /** The command completed, and found a violated guarantee, a difference, or a finding at the {@code --fail-on} level. */
     FINDINGS(3),
-    /** No verified primary: nothing listens, no server answers, or the credentials are refused. Or a service finds a server not ready. */
+    /** No verified primary: nothing listens, no server answers, or the credentials are refused. Or a server is not ready. */
     CANNOT_CONNECT(4),
     /** The command was stopped before it had a result. */
     INTERRUPTED(130);

@@ -154,10 +154,7 @@ public final class FailureHandler
         if (common.isDebug()) {
             failure.printStackTrace(err);
         }
-        // A server that is not ready gives CANNOT_CONNECT only if the command runs as a service (with a timestamped
-        // log). Otherwise it gives 1, which scripts written for earlier releases expect.
-        boolean retryable = common.isService() && failure instanceof SyncException e && e.serverWasNotReady();
-        return retryable ? ExitCode.CANNOT_CONNECT.code() : getExitCode(failure);
+        return getExitCode(failure);
     }
 
     /**
@@ -221,7 +218,11 @@ public final class FailureHandler
 
     @Override
     public int getExitCode(Throwable failure) {
-        boolean cannotConnect = failure instanceof TopologyException e && e.kind() != TopologyException.Kind.AMBIGUOUS;
+        boolean cannotConnect = switch (failure) {
+            case TopologyException e -> e.kind() != TopologyException.Kind.AMBIGUOUS;
+            case SyncException e -> e.serverWasNotReady();
+            default -> false;
+        };
         return (cannotConnect ? ExitCode.CANNOT_CONNECT : ExitCode.FAILURE).code();
     }
 }
