@@ -6,7 +6,6 @@ import dev.lockstep.sync.SyncProgress;
 import java.util.Comparator;
 import java.util.List;
 import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The progress that a copier (the child process that runs {@code sync} in a drill) reports, aggregated over the source's shards.
@@ -29,10 +28,8 @@ record CopierState(
         long lagMillis,
         boolean inStep,
         int shards,
-        String problem) {
-
-    private static final String LINE_PREFIX = "copy\t";
-    private static final int FIELD_COUNT = 9;
+        String problem)
+        implements CopierProgram.Event {
 
     /** The state of a copier that is not running, or has not reported yet. */
     static final CopierState NONE = new CopierState(SyncProgress.Phase.CONNECTING, -1, 0, 0, 0, false, 0, "");
@@ -61,6 +58,7 @@ record CopierState(
                 lanes.stream()
                         .map(SyncProgress.Lane::problem)
                         .filter(problem -> !problem.isEmpty())
+                        .map(CopierProgram::oneLine)
                         .distinct()
                         .collect(Collectors.joining("; ")));
     }
@@ -86,28 +84,5 @@ record CopierState(
 
     boolean isLive() {
         return phase == SyncProgress.Phase.LIVE;
-    }
-
-    /** The line that a copier prints to report this state. */
-    String toLine() {
-        return LINE_PREFIX + phase + "\t" + part + "\t" + keys + "\t" + lagBytes + "\t" + lagMillis + "\t" + inStep
-                + "\t" + shards + "\t" + problem.replaceAll("\\s+", " ");
-    }
-
-    /** Reads a {@link #toLine}; null if it is something else. */
-    static @Nullable CopierState parse(String line) {
-        String[] fields = line.split("\t", -1);
-        if (!line.startsWith(LINE_PREFIX) || fields.length != FIELD_COUNT) {
-            return null;
-        }
-        return new CopierState(
-                SyncProgress.Phase.valueOf(fields[1]),
-                Double.parseDouble(fields[2]),
-                Long.parseLong(fields[3]),
-                Long.parseLong(fields[4]),
-                Long.parseLong(fields[5]),
-                Boolean.parseBoolean(fields[6]),
-                Integer.parseInt(fields[7]),
-                fields[8]);
     }
 }

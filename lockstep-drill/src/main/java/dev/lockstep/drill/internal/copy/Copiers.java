@@ -28,22 +28,23 @@ final class Copiers implements AutoCloseable {
      */
     Copiers(
             int count,
-            Class<?> mainClass,
+            CopierProgram.Customizer customizer,
             Supplier<String> sourceUri,
             String targetUri,
             Path folder,
             Runnable onStateReported,
-            Consumer<Copier.Exit> onExit) {
+            Consumer<CopierExit> onExit) {
         this.folder = folder;
         this.discardedSpoolCounts = new AtomicIntegerArray(count);
         this.all = IntStream.range(0, count)
                 .mapToObj(index -> new Copier(
-                        mainClass,
-                        () -> List.of(
+                        index + 1,
+                        () -> new CopierProgram.Job(
                                 sourceUri.get(),
                                 targetUri,
                                 spoolOf(index).toString(),
-                                new Member(index, count).toString()),
+                                new Member(index, count).toString(),
+                                customizer),
                         onStateReported,
                         onExit))
                 .toList();
@@ -77,7 +78,7 @@ final class Copiers implements AutoCloseable {
     }
 
     /** Makes sure that each member is running, disables restarts, and returns the future exit of each. */
-    List<CompletableFuture<Copier.Exit>> startFinalRuns() {
+    List<CompletableFuture<CopierExit>> startFinalRuns() {
         return all.stream().map(Copier::startFinalRun).toList();
     }
 

@@ -55,7 +55,7 @@ final class CopyCutOver {
     /** Completes when the cut-over prompts the operator to stop the writers. */
     private final CompletableFuture<Long> stopRequestedAtNanos = new CompletableFuture<>();
 
-    private List<CompletableFuture<Copier.Exit>> restartedExits = List.of();
+    private List<CompletableFuture<CopierExit>> restartedExits = List.of();
 
     CopyCutOver(CopySource source, CopySide target, Copiers copiers, Waiter waiter, CopyVerifier verifier) {
         this.source = source;
@@ -79,7 +79,7 @@ final class CopyCutOver {
         }
         source.writer().resumeWithoutCatchUp();
         // Disable automatic restarts, because each copier must exit after the cut-over.
-        List<CompletableFuture<Copier.Exit>> exits = copiers.startFinalRuns();
+        List<CompletableFuture<CopierExit>> exits = copiers.startFinalRuns();
         long startNanos = nowNanos();
         OrderedCutOver result = requestCutOver(sourceCloses, listener);
         long endNanos = nowNanos();
@@ -100,7 +100,7 @@ final class CopyCutOver {
                                         + " support CLIENT PAUSE");
             }
             TimeUnit.MILLISECONDS.sleep(LINGER_MILLIS);
-            violations.addAll(checkExits(exits, exit -> exit.code() == CopierMain.EXIT_CUT_OVER, "the sync process"));
+            violations.addAll(checkExits(exits, exit -> exit.cause() == CopierExit.Cause.CUT_OVER, "the sync process"));
             disconnectWriterAndUnpause();
             if (sourceCloses) {
                 checkClosedAndReopen();
@@ -234,13 +234,13 @@ final class CopyCutOver {
 
     /** Waits for the copiers to exit, and describes each one that does not exit as expected. */
     private List<String> checkExits(
-            List<CompletableFuture<Copier.Exit>> exits, Predicate<Copier.Exit> expected, String label)
+            List<CompletableFuture<CopierExit>> exits, Predicate<CopierExit> expected, String label)
             throws InterruptedException {
         waiter.tryAwait(() -> exits.stream().allMatch(CompletableFuture::isDone), EXIT_TIMEOUT);
         List<String> mismatches = new ArrayList<>();
         for (int member = 0; member < exits.size(); member++) {
             String memberLabel = exits.size() == 1 ? label : label.replaceFirst("^the ", "") + " " + member;
-            Copier.Exit exit = exits.get(member).getNow(null);
+            CopierExit exit = exits.get(member).getNow(null);
             if (exit == null) {
                 mismatches.add(memberLabel + " did not exit within " + Formats.duration(EXIT_TIMEOUT)
                         + "; last output: " + copiers.get(member).kill());

@@ -80,7 +80,7 @@ public final class CopyExecution implements AutoCloseable {
             CopyPlan plan,
             CopySource source,
             CopySide target,
-            Class<?> copierMain,
+            CopierProgram.Customizer customizer,
             Path folder) {
         this.settings = settings;
         this.listener = listener;
@@ -89,7 +89,7 @@ public final class CopyExecution implements AutoCloseable {
         this.target = target;
         this.copiers = new Copiers(
                 settings.members(),
-                copierMain,
+                customizer,
                 () -> source.side().uriForCopier(),
                 target.uriForCopier(),
                 folder,
@@ -101,19 +101,19 @@ public final class CopyExecution implements AutoCloseable {
     }
 
     public static CopyResult run(CopyDrillSettings settings, DrillListener listener) throws InterruptedException {
-        return run(settings, listener, CopierMain.class, target -> {});
+        return run(settings, listener, CopierProgram.Customizer.NONE, target -> {});
     }
 
     /**
      * Runs the drill with hooks for tests.
      *
-     * @param copierMain the main class of the copier process
+     * @param customizer changes the settings of sync
      * @param beforeVerification changes the target after the cut-over, before the final checks
      */
     static CopyResult run(
             CopyDrillSettings settings,
             DrillListener listener,
-            Class<?> copierMain,
+            CopierProgram.Customizer customizer,
             Consumer<CopySide> beforeVerification)
             throws InterruptedException {
         CopyPlan plan = CopyPlan.of(settings);
@@ -134,7 +134,7 @@ public final class CopyExecution implements AutoCloseable {
                 CopySide target = Waiter.join(targetStartup)) {
             Path folder = Files.createTempDirectory("lockstep-drill-");
             try (CopyExecution execution =
-                    new CopyExecution(settings, listener, plan, source, target, copierMain, folder)) {
+                    new CopyExecution(settings, listener, plan, source, target, customizer, folder)) {
                 List<String> injectionFailures = execution.runWorkloadAndFaults();
                 return execution.endAndVerify(injectionFailures, beforeVerification);
             } finally {
@@ -160,7 +160,7 @@ public final class CopyExecution implements AutoCloseable {
         return System.nanoTime() - originNanos;
     }
 
-    private synchronized void onCopierExited(Copier.Exit exit) {
+    private synchronized void onCopierExited(CopierExit exit) {
         if (exit.hadStartedCopying()) {
             unexpectedExits.add(exit.lastOutput());
         } else {

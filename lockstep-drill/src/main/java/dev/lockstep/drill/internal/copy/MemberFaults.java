@@ -82,7 +82,7 @@ final class MemberFaults {
         Copier copier = copiers.get(planned.selector());
         long startNanos = waiter.nanoClock().getAsLong();
         Runnable thaw = copier.freeze();
-        CompletableFuture<Copier.Exit> supersededExit;
+        CompletableFuture<CopierExit> supersededExit;
         try {
             copiers.discardSpool(planned.selector()); // the frozen process still locks the old spool
             supersededExit = copier.supersede();

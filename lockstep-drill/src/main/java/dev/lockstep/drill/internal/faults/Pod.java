@@ -7,6 +7,7 @@ import java.io.File;
 import java.io.IOException;
 import java.io.ObjectInputStream;
 import java.io.ObjectOutputStream;
+import java.io.Serializable;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -18,13 +19,14 @@ import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * A child JVM that runs a drill's application, so that a fault can freeze it. Tasks are sent to its stdin as serialized lambdas, and
- * replies and status come back on its stdout. The drill's own JVM cannot be frozen: it hosts the proxies between the servers, and may be a
- * shell's foreground job, or somebody else's program. Thread-safe.
+ * Supervises a child JVM, so that a fault can freeze or kill the program in it. Tasks are sent to its stdin as serialized lambdas, and
+ * replies, status and events come back on its stdout. The drill's own JVM cannot be frozen: it hosts the proxies between the servers, and
+ * may be a shell's foreground job, or somebody else's program. Thread-safe.
  *
  * @param <P> the program
  * @param <S> the status that it reports for each of its clients or caches
@@ -38,6 +40,7 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
     private final Queue<CompletableFuture<PodMain.Reply>> pendingReplies = new ConcurrentLinkedQueue<>();
     private final CompletableFuture<PodMain.Reply> terminated = new CompletableFuture<>();
     private volatile List<S> status = List.of();
+    private volatile Consumer<Serializable> eventHandler = _ -> {};
 
     /**
      * Starts the process.
@@ -99,11 +102,10 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
     private void readMessages() {
         try (ObjectInputStream input = new ObjectInputStream(process.output())) {
             while (true) {
-                Object message = input.readObject();
-                if (message instanceof PodMain.Status update) {
-                    status = (List<S>) update.parts();
-                } else {
-                    pendingReplies.remove().complete((PodMain.Reply) message);
+                switch ((PodMain.Message) input.readObject()) {
+                    case PodMain.Status(List<?> parts) -> status = (List<S>) parts;
+                    case PodMain.Event(Serializable event) -> eventHandler.accept(event);
+                    case PodMain.Reply reply -> pendingReplies.remove().complete(reply);
                 }
             }
         } catch (IOException | ClassNotFoundException | RuntimeException | OutOfMemoryError e) {
@@ -116,6 +118,11 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
                 null,
                 "Application process " + number + " exited or sent an invalid reply"
                         + (cause instanceof EOFException ? "" : " (" + cause + ")") + ". See its output above"));
+    }
+
+    /** Sets the receiver of the program's events. It runs on the thread that completes the replies, in the order of sending. */
+    public void onEvent(Consumer<Serializable> handler) {
+        eventHandler = handler;
     }
 
     public int number() {
@@ -188,6 +195,7 @@ public final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable
         return process::resume;
     }
 
+    /** Kills the process with SIGKILL, and waits until it is dead. */
     @Override
     public void close() {
         process.close();

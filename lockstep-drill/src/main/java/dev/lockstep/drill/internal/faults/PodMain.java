@@ -11,10 +11,11 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The main class of a {@link Pod}, a drill's child JVM. It runs the serialized tasks from stdin one by one, and writes to stdout a reply to
+ * The main class of a {@link Pod}. It runs the serialized tasks from stdin one by one, and writes to stdout a reply to
  * each and, ten times a second, its status. It exits when stdin closes, which happens when the drill's process ends.
  */
 public final class PodMain<P extends PodMain.Program<?>> {
@@ -23,6 +24,9 @@ public final class PodMain<P extends PodMain.Program<?>> {
     public interface Program<S> {
         /** The status of each connected client or cache. Called from another thread. */
         List<S> status() throws Exception;
+
+        /** Receives, before the first task, the channel for events that the drill must see at once. Any thread may use it. */
+        default void attach(Consumer<Serializable> events) {}
     }
 
     /** Work for the program in a pod. */
@@ -35,10 +39,15 @@ public final class PodMain<P extends PodMain.Program<?>> {
         void run(P program) throws Exception;
     }
 
-    /** @param failure why the task failed; null if it did not */
-    record Reply(@Nullable Object value, @Nullable String failure) implements Serializable {}
+    /** What a pod writes to its stdout. */
+    sealed interface Message extends Serializable {}
 
-    record Status(List<?> parts) implements Serializable {}
+    /** @param failure why the task failed; null if it did not */
+    record Reply(@Nullable Object value, @Nullable String failure) implements Message {}
+
+    record Status(List<?> parts) implements Message {}
+
+    record Event(Serializable value) implements Message {}
 
     private static final long STATUS_INTERVAL_MILLIS = 100;
 
@@ -65,7 +74,8 @@ public final class PodMain<P extends PodMain.Program<?>> {
             e.printStackTrace();
             Runtime.getRuntime().halt(1); // the history of a pod that has lost a thread proves nothing
         });
-        new Thread(this::keepSendingStatus, "drill-status").start();
+        program.attach(event -> send(new Event(event)));
+        Thread.ofPlatform().name("drill-status").start(this::keepSendingStatus);
         Executor taskExecutor = Executors.newSingleThreadExecutor();
         try (ObjectInputStream input = new ObjectInputStream(new BufferedInputStream(System.in))) {
             while (true) {
@@ -105,7 +115,7 @@ public final class PodMain<P extends PodMain.Program<?>> {
         send(new Status(program.status()));
     }
 
-    private synchronized void send(Serializable message) {
+    private synchronized void send(Message message) {
         try {
             output.writeObject(message);
             output.reset();

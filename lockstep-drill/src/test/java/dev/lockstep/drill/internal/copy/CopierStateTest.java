@@ -19,9 +19,7 @@ class CopierStateTest {
         CopierState state = CopierState.of(new SyncProgress(
                 Duration.ofSeconds(1),
                 List.of(lane(Phase.LIVE, 10, 10, ""), lane(Phase.FULL_COPY, 20, 30, "slow\nthere"))));
-        assertThat(state).isEqualTo(new CopierState(Phase.FULL_COPY, 0.75, 30, 60, 20, false, 2, "slow\nthere"));
-        assertThat(CopierState.parse(state.toLine()))
-                .isEqualTo(new CopierState(Phase.FULL_COPY, 0.75, 30, 60, 20, false, 2, "slow there"));
+        assertThat(state).isEqualTo(new CopierState(Phase.FULL_COPY, 0.75, 30, 60, 20, false, 2, "slow there"));
     }
 
     @Test
@@ -42,10 +40,5 @@ class CopierStateTest {
                         lane(Phase.LIVE, 10, 10, "the source holds no key, but the target does"),
                         lane(Phase.LIVE, 10, 10, "slow"))));
         assertThat(state.problem()).isEqualTo("slow; the source holds no key, but the target does");
-    }
-
-    @Test
-    void takesNothingElseForAState() {
-        assertThat(CopierState.parse("The target cannot be taken")).isNull();
     }
 }

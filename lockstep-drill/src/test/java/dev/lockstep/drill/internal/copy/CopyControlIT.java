@@ -14,7 +14,6 @@ import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.local.LocalServer;
 import io.lettuce.core.cluster.SlotHash;
-import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumSet;
@@ -125,20 +124,12 @@ class CopyControlIT {
                 .withServerBin(DrillFixtures.serverBin());
     }
 
-    /** A copier that does take away what an empty source does not have. */
-    static final class Emptying {
-        private Emptying() {}
-
-        public static void main(String... none) throws IOException, InterruptedException {
-            CopierMain.copy(settings -> settings.acceptLoss(Instant.MAX));
-        }
-    }
-
     @Tag("full")
     @Test
     void aCopyThatTakesAwayWhatItsEmptySourceLacksIsFoundThoughBothAreEqualAtTheEnd() throws InterruptedException {
+        CopierProgram.Customizer emptying = settings -> settings.acceptLoss(Instant.MAX);
         CopyResult result =
-                CopyExecution.run(brief(CopyFault.EMPTY_SOURCE), new DrillListener() {}, Emptying.class, target -> {});
+                CopyExecution.run(brief(CopyFault.EMPTY_SOURCE), new DrillListener() {}, emptying, target -> {});
 
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
         assertThat(result.findings())
@@ -163,7 +154,10 @@ class CopyControlIT {
     @Test
     void aCopyThatIsHarmedIsFoundByEveryJudge() throws InterruptedException {
         CopyResult result = CopyExecution.run(
-                brief(CopyFault.CUT_COPIER), new DrillListener() {}, CopierMain.class, CopyControlIT::harm);
+                brief(CopyFault.CUT_COPIER),
+                new DrillListener() {},
+                CopierProgram.Customizer.NONE,
+                CopyControlIT::harm);
 
         assertThat(result.struck()).hasSize(1);
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
