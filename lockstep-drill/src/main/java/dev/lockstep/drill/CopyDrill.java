@@ -1,6 +1,6 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.internal.copy.CopyExecution;
+import dev.lockstep.drill.internal.copy.CopyScenario;
 
 /**
  * A drill (fault-injection test) of {@code sync}, which copies one Redis deployment to another. A writer keeps writing to
@@ -36,6 +36,6 @@ public final class CopyDrill {
      * @throws InterruptedException if the thread is interrupted; nothing is left running then
      */
     public CopyResult run() throws InterruptedException {
-        return CopyExecution.run(settings, listener);
+        return CopyScenario.run(settings, listener);
     }
 }

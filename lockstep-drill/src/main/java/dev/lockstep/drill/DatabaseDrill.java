@@ -1,6 +1,6 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.internal.database.DatabaseExecution;
+import dev.lockstep.drill.internal.database.DatabaseScenario;
 
 /**
  * A drill (fault-injection test) of database caches, in which the database, the Redis servers and the application's
@@ -36,6 +36,6 @@ public final class DatabaseDrill {
      * @throws InterruptedException if the thread is interrupted; nothing is left running then
      */
     public DatabaseResult run() throws InterruptedException {
-        return DatabaseExecution.run(settings, listener);
+        return DatabaseScenario.run(settings, listener);
     }
 }

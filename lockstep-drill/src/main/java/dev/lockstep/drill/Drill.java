@@ -1,6 +1,6 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.internal.client.ClientExecution;
+import dev.lockstep.drill.internal.client.ClientScenario;
 import dev.lockstep.drill.internal.faults.GuardScript;
 
 /**
@@ -41,6 +41,6 @@ public final class Drill {
      * @throws InterruptedException if the thread is interrupted; nothing is left running then
      */
     public DrillResult run() throws InterruptedException {
-        return ClientExecution.run(settings, listener);
+        return ClientScenario.run(settings, listener);
     }
 }

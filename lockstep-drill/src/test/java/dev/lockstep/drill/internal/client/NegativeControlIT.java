@@ -132,7 +132,7 @@ class NegativeControlIT {
             throws InterruptedException {
         DrillSettings settings = DrillFixtures.settings(topology, seed, SECONDS_OF_LOAD, fault)
                 .withLoad(new DrillSettings.Load(16, 800, Duration.ofMillis(timeoutMillis)));
-        DrillResult result = ClientExecution.run(settings, List.of(client), new DrillListener() {});
+        DrillResult result = ClientScenario.run(settings, List.of(client), new DrillListener() {});
         assertThat(result.faults()).isNotEmpty();
         return result.clients().get(0);
     }

@@ -129,7 +129,7 @@ class CopyControlIT {
     void aCopyThatTakesAwayWhatItsEmptySourceLacksIsFoundThoughBothAreEqualAtTheEnd() throws InterruptedException {
         CopierProgram.Customizer emptying = settings -> settings.acceptLoss(Instant.MAX);
         CopyResult result =
-                CopyExecution.run(brief(CopyFault.EMPTY_SOURCE), new DrillListener() {}, emptying, target -> {});
+                CopyScenario.run(brief(CopyFault.EMPTY_SOURCE), new DrillListener() {}, emptying, target -> {});
 
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
         assertThat(result.findings())
@@ -153,7 +153,7 @@ class CopyControlIT {
 
     @Test
     void aCopyThatIsHarmedIsFoundByEveryJudge() throws InterruptedException {
-        CopyResult result = CopyExecution.run(
+        CopyResult result = CopyScenario.run(
                 brief(CopyFault.CUT_COPIER),
                 new DrillListener() {},
                 CopierProgram.Customizer.NONE,

@@ -95,7 +95,7 @@ class DatabaseDrillIT {
         CacheUnderTest late =
                 new CacheUnderTest("told too late", CacheUnderTest.Promise.SINCE_COMMIT, false, List.of(), Late::new);
 
-        DatabaseResult result = DatabaseExecution.run(
+        DatabaseResult result = DatabaseScenario.run(
                 brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())), List.of(late), new DrillListener() {});
 
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
@@ -127,7 +127,7 @@ class DatabaseDrillIT {
         CacheUnderTest jammed =
                 new CacheUnderTest("jammed", CacheUnderTest.Promise.SINCE_COMMIT, false, List.of(), Jammed::new);
 
-        DatabaseResult result = DatabaseExecution.run(
+        DatabaseResult result = DatabaseScenario.run(
                 brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())),
                 List.of(jammed),
                 new DrillListener() {});

@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * One run of the client drill, a fault-injection test that compares the Lockstep client with plain Lettuce. It starts local Redis servers
  * and the clients, injects the scheduled faults under load, and checks the recorded calls for consistency violations.
  */
-public final class ClientExecution implements AutoCloseable {
+public final class ClientScenario implements AutoCloseable {
 
     /**
      * How long calls continue after the last fault if the clients use an endpoint (one address that simulates a proxy or managed service).
@@ -44,7 +44,7 @@ public final class ClientExecution implements AutoCloseable {
     /** Tests whether replica reads keep working while a primary is down; null if this drill does not test that. */
     private @Nullable AvailabilityProbe probe;
 
-    private ClientExecution(DrillSettings settings, List<ClientAdapter.Connector> clients, DrillListener listener) {
+    private ClientScenario(DrillSettings settings, List<ClientAdapter.Connector> clients, DrillListener listener) {
         this.settings = settings;
         this.schedule = Schedule.of(settings);
         this.clients = clients;
@@ -69,7 +69,7 @@ public final class ClientExecution implements AutoCloseable {
                     "Fault 'pause-app' cannot be used with custom clients. Remove the fault, or use the built-in clients");
         }
         listener.onPhase("starting servers");
-        try (ClientExecution execution = new ClientExecution(settings, clients, listener)) {
+        try (ClientScenario execution = new ClientScenario(settings, clients, listener)) {
             return execution.execute();
         }
     }

@@ -42,7 +42,7 @@ import org.jspecify.annotations.Nullable;
  * source's writes, and <em>in step</em> while no write is pending. Each check is recorded as a <em>finding</em>: a name, the number of
  * items checked, and the violations.
  */
-public final class CopyExecution implements AutoCloseable {
+public final class CopyScenario implements AutoCloseable {
 
     private static final Duration LIVE_TIMEOUT = Duration.ofMinutes(2);
     private static final Duration WRITER_CATCH_UP_TIMEOUT = Duration.ofSeconds(10);
@@ -74,7 +74,7 @@ public final class CopyExecution implements AutoCloseable {
     private long writesAtLastProgress;
     private SyncProgress.Phase lastPhase = SyncProgress.Phase.CONNECTING;
 
-    private CopyExecution(
+    private CopyScenario(
             CopyDrillSettings settings,
             DrillListener listener,
             CopyPlan plan,
@@ -133,8 +133,8 @@ public final class CopyExecution implements AutoCloseable {
         try (CopySource source = new CopySource(plan, settings, new Waiter(System::nanoTime));
                 CopySide target = Waiter.join(targetStartup)) {
             Path folder = Files.createTempDirectory("lockstep-drill-");
-            try (CopyExecution execution =
-                    new CopyExecution(settings, listener, plan, source, target, customizer, folder)) {
+            try (CopyScenario execution =
+                    new CopyScenario(settings, listener, plan, source, target, customizer, folder)) {
                 List<String> injectionFailures = execution.runWorkloadAndFaults();
                 return execution.endAndVerify(injectionFailures, beforeVerification);
             } finally {

@@ -47,7 +47,7 @@ import org.slf4j.LoggerFactory;
  * <p>Caches are identified by index. The extra index {@code cachesUnderTest.size()} stands for the <em>baseline</em> writers, which use no
  * cache.
  */
-public final class DatabaseExecution implements AutoCloseable {
+public final class DatabaseScenario implements AutoCloseable {
 
     private static final long SAMPLE_INTERVAL_NANOS = 100_000_000;
 
@@ -70,7 +70,7 @@ public final class DatabaseExecution implements AutoCloseable {
 
     private long lastSampleNanos;
 
-    private DatabaseExecution(
+    private DatabaseScenario(
             DatabaseDrillSettings settings,
             List<CacheUnderTest> cachesUnderTest,
             DrillListener listener,
@@ -106,7 +106,7 @@ public final class DatabaseExecution implements AutoCloseable {
                 CompletableFuture.supplyAsync(() -> DrillDatabase.start(settings.database(), cachesUnderTest));
         try (DrilledServers servers = DrilledServers.start(
                         settings.topology(), settings.faults(), settings.serverBin(), System::nanoTime, listener);
-                DatabaseExecution execution = new DatabaseExecution(
+                DatabaseScenario execution = new DatabaseScenario(
                         settings, cachesUnderTest, listener, servers, Waiter.join(databaseStartup))) {
             return execution.execute();
         } finally {
