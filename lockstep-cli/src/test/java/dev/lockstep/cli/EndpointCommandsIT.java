@@ -147,7 +147,10 @@ class EndpointCommandsIT {
                 assertThat(run.unwrapped())
                         .contains("the user is not allowed to run CLIENT ID", "connects as a different user");
             });
-            assertThat(Run.of("doctor", "--explain", "no-replica", uri).out()).contains("REPLICAOF").doesNotContain("provider", "Not checked");
+            assertThat(Run.of("doctor", "--explain", "no-replica", uri).out())
+                    .contains("REPLICAOF")
+                    .doesNotContain("provider");
+            assertThat(doctor.out()).doesNotContain("provider", "skipped");
         }
     }
 

@@ -65,7 +65,7 @@ public final class Campaign {
                 settings,
                 count,
                 folder,
-                seedSettings -> new Drill(seedSettings).listener(listener).run());
+                seedSettings -> Drill.of(seedSettings).listener(listener).run());
     }
 
     Campaign(DrillSettings settings, int count, Path folder, Runner runner) {
@@ -109,8 +109,7 @@ public final class Campaign {
 
     private static PlannedDrill plan(DatabaseDrillSettings settings, DrillListener listener) {
         return new PlannedDrill(settings.command(), () -> {
-            DatabaseResult result =
-                    new DatabaseDrill(settings).listener(listener).run();
+            DatabaseResult result = Drill.of(settings).listener(listener).run();
             String faults = faultIds(result.faults());
             return new DrillOutcome(
                     result.verdict(), result.headline(), result.controls(), faults, DatabaseReport.html(result));
@@ -119,7 +118,7 @@ public final class Campaign {
 
     private static PlannedDrill plan(CopyDrillSettings settings, DrillListener listener) {
         return new PlannedDrill(settings.command(), () -> {
-            CopyResult result = new CopyDrill(settings).listener(listener).run();
+            CopyResult result = Drill.of(settings).listener(listener).run();
             return new DrillOutcome(
                     result.verdict(), result.headline(), "", result.faultsInShort(), CopyReport.html(result));
         });

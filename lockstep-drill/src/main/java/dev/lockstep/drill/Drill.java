@@ -1,36 +1,53 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.drill.internal.client.ClientScenario;
+import dev.lockstep.drill.internal.copy.CopyScenario;
+import dev.lockstep.drill.internal.database.DatabaseScenario;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.GuardScript;
 
 /**
- * A fault-injection test of the client. It runs Lockstep and a control (plain Lettuce, for comparison) together on real
- * servers, injects faults, and ends with a verdict.
+ * One drill, ready to run.
  *
  * <pre>{@code
- * DrillResult result = new Drill(DrillSettings.story(DrillSettings.Topology.CLUSTER)).run();
+ * DrillResult result = Drill.of(DrillSettings.story(DrillSettings.Topology.CLUSTER)).run();
  * Report.write(result, Path.of("report.html"));
  * }</pre>
  *
- * <p>Each run starts its own servers on 127.0.0.1 and leaves nothing behind. It never freezes the calling JVM: if the schedule has
- * {@link FaultKind#PAUSE_APP}, the clients run in a child JVM with the caller's class path. Not thread-safe.
+ * <p>Each run starts its own servers on 127.0.0.1 and leaves nothing behind. It never freezes or kills the calling JVM, but starts child
+ * JVMs with the caller's class path. Not thread-safe.
+ *
+ * @param <R> the result
  */
-public final class Drill {
+public final class Drill<R> {
 
-    private final DrillSettings settings;
-
+    private final DrillRunner.Scenario<R> scenario;
     private DrillListener listener = new DrillListener() {};
 
-    /** Creates a drill of Lockstep, with plain Lettuce as the control. */
-    public Drill(DrillSettings settings) {
+    private Drill(DrillRunner.Scenario<R> scenario) {
+        this.scenario = scenario;
+    }
+
+    /** Tests whether the client keeps its guarantees, with plain Lettuce as the control. */
+    public static Drill<DrillResult> of(DrillSettings settings) {
         if (settings.faults().contains(FaultKind.GUARDED_EMPTY_PRIMARY)) {
             GuardScript.findCli(settings.serverBin()); // fails before any server starts
         }
-        this.settings = settings;
+        return new Drill<>(ClientScenario.of(settings));
+    }
+
+    /** Tests whether the target of {@code sync} equals its source after a cut-over, although the copier was killed repeatedly. */
+    public static Drill<CopyResult> of(CopyDrillSettings settings) {
+        return new Drill<>(new CopyScenario(settings));
+    }
+
+    /** Tests whether database caches stay consistent, and whether their writers recover. The time of the recovery is only measured. */
+    public static Drill<DatabaseResult> of(DatabaseDrillSettings settings) {
+        return new Drill<>(new DatabaseScenario(settings));
     }
 
     /** Sets the listener that receives the drill's progress. */
-    public Drill listener(DrillListener listener) {
+    public Drill<R> listener(DrillListener listener) {
         this.listener = listener;
         return this;
     }
@@ -40,7 +57,7 @@ public final class Drill {
      *
      * @throws InterruptedException if the thread is interrupted; nothing is left running then
      */
-    public DrillResult run() throws InterruptedException {
-        return ClientScenario.run(settings, listener);
+    public R run() throws InterruptedException {
+        return DrillRunner.run(scenario, listener);
     }
 }

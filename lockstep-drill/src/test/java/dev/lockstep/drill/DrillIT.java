@@ -43,7 +43,7 @@ class DrillIT {
         List<DrillListener.Progress> progress = new ArrayList<>();
         List<String> faults = new ArrayList<>();
 
-        DrillResult result = new Drill(settings)
+        DrillResult result = Drill.of(settings)
                 .listener(new DrillListener() {
                     @Override
                     public void onProgress(Progress now) {
@@ -75,7 +75,7 @@ class DrillIT {
         DrillSettings settings =
                 settings(ENDPOINT, 2, 20, FaultKind.LOSE_WRITES).withEndpoint(new DrillEndpoint("azure"));
 
-        DrillResult result = new Drill(settings).run();
+        DrillResult result = Drill.of(settings).run();
 
         ClientResult lockstep = result.clients().get(0);
         assertThat(result.verdict().kind()).as(VerdictTable.text(result)).isEqualTo(Verdict.Kind.VALID);
@@ -89,7 +89,7 @@ class DrillIT {
     @Tag("full")
     @Test
     void theDemoShowsStaleReadsOfLettuceAndNoneOfLockstep() throws Exception {
-        DrillResult result = new Drill(DrillSettings.demo()).run();
+        DrillResult result = Drill.of(DrillSettings.demo()).run();
 
         assertThat(result.verdict().kind()).as(VerdictTable.text(result)).isEqualTo(Verdict.Kind.VALID);
         assertThat(ClientTable.violationCount(result.clients().get(1), Anomaly.OWN_WRITE_NOT_READ))

@@ -5,10 +5,8 @@ import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.drill.Campaign;
-import dev.lockstep.drill.CopyDrill;
 import dev.lockstep.drill.CopyReport;
 import dev.lockstep.drill.CopyResult;
-import dev.lockstep.drill.DatabaseDrill;
 import dev.lockstep.drill.DatabaseReport;
 import dev.lockstep.drill.DatabaseResult;
 import dev.lockstep.drill.Drill;
@@ -141,15 +139,17 @@ public final class DrillCommand implements Callable<Integer> {
     private Callable<DrillOutput> planDrill(DrillProgress progress) {
         return switch (options.workload()) {
             case CLIENT -> {
-                Drill drill = new Drill(options.clientSettings(false)).listener(progress);
+                Drill<DrillResult> drill =
+                        Drill.of(options.clientSettings(false)).listener(progress);
                 yield () -> writeReport(drill.run());
             }
             case SYNC -> {
-                CopyDrill drill = new CopyDrill(options.copySettings()).listener(progress);
+                Drill<CopyResult> drill = Drill.of(options.copySettings()).listener(progress);
                 yield () -> writeReport(drill.run());
             }
             case DATABASE -> {
-                DatabaseDrill drill = new DatabaseDrill(options.databaseSettings()).listener(progress);
+                Drill<DatabaseResult> drill =
+                        Drill.of(options.databaseSettings()).listener(progress);
                 yield () -> writeReport(drill.run());
             }
         };

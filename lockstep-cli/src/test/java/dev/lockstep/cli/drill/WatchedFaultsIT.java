@@ -7,6 +7,7 @@ import dev.lockstep.drill.DrillEndpoint;
 import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.FaultKind;
+import dev.lockstep.drill.internal.faults.DrillClock;
 import dev.lockstep.drill.internal.faults.DrilledServers;
 import dev.lockstep.drill.internal.faults.Fault;
 import dev.lockstep.drill.internal.faults.FaultLoop;
@@ -96,7 +97,7 @@ class WatchedFaultsIT {
                         topology,
                         Set.of(kind),
                         bin.isEmpty() ? null : Path.of(bin),
-                        System::nanoTime,
+                        new DrillClock(),
                         new DrillListener() {})) {
                     String uri = topology == DrillSettings.Topology.ENDPOINT
                             ? servers.openEndpoints(DrillEndpoint.USUAL).get(0)
@@ -132,7 +133,7 @@ class WatchedFaultsIT {
                     Duration.ofMillis(kind == FaultKind.PAUSE_PRIMARY ? 5_800 : 7_000),
                     0,
                     Duration.ofMillis(200));
-            servers.startClock();
+            servers.clock().start();
             FaultLoop loop = servers.newFaultLoop(
                     new Schedule(List.of(new Schedule.Step(Duration.ofSeconds(2), fault)), Duration.ZERO),
                     Set.of(3_300),

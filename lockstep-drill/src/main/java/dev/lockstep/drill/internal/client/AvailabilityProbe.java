@@ -6,6 +6,7 @@ import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.View;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.internal.faults.Daemons;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.DrilledServers;
 import dev.lockstep.drill.internal.faults.FaultObserver;
 import dev.lockstep.drill.internal.faults.SlotPlacement;
@@ -48,7 +49,7 @@ import org.slf4j.LoggerFactory;
  * <p>The probe has its own client, which is idle between faults. A client under load may have seen a write that no replica has, and then
  * must not read from a replica. An idle client has seen nothing beyond the primary's replication position just before the fault.
  */
-final class AvailabilityProbe implements FaultObserver, AutoCloseable {
+final class AvailabilityProbe implements FaultObserver, DrillRunner.Resource {
 
     private static final Logger LOG = LoggerFactory.getLogger(AvailabilityProbe.class);
 

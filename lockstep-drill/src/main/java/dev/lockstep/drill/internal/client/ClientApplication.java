@@ -1,13 +1,14 @@
 package dev.lockstep.drill.internal.client;
 
 import dev.lockstep.drill.internal.faults.CallCount;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import java.util.List;
 
 /**
  * The clients of a drill with their workload threads, connected and ready to start. Lists have the client under test first. Used by one
  * thread.
  */
-interface ClientApplication extends AutoCloseable {
+interface ClientApplication extends DrillRunner.Resource {
 
     /** The keys of all clients. */
     List<Key> keys();
@@ -34,7 +35,4 @@ interface ClientApplication extends AutoCloseable {
 
     /** The calls and reports of each client. Call this only after {@link #finish}. */
     List<ClientRecord> records() throws InterruptedException;
-
-    @Override
-    void close();
 }

@@ -7,6 +7,8 @@ import dev.lockstep.drill.DrillResult;
 import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.FaultWindow;
 import dev.lockstep.drill.NodeLane;
+import dev.lockstep.drill.internal.faults.CallCount;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.DrilledServers;
 import dev.lockstep.drill.internal.faults.FaultLoop;
 import dev.lockstep.drill.internal.faults.ObservedShards;
@@ -19,14 +21,13 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/**
- * One run of the client drill, a fault-injection test that compares the Lockstep client with plain Lettuce. It starts local Redis servers
- * and the clients, injects the scheduled faults under load, and checks the recorded calls for consistency violations.
- */
-public final class ClientScenario implements AutoCloseable {
+/** The drill of the client: Lockstep and plain Lettuce run the same workload on Redis servers with faults. */
+public final class ClientScenario
+        implements DrillRunner.Workload, DrillRunner.Faults, DrillRunner.Checkers<DrillResult> {
 
     /**
      * How long calls continue after the last fault if the clients use an endpoint (one address that simulates a proxy or managed service).
@@ -36,120 +37,125 @@ public final class ClientScenario implements AutoCloseable {
 
     private final DrillSettings settings;
     private final Schedule schedule;
-    private final List<ClientAdapter.Connector> clients;
     private final DrillListener listener;
     private final DrilledServers servers;
+
     /** The node roles and failovers that the drill has seen by polling the servers, independently of the clients. */
     private final ObservedShards observed;
+
     /** Tests whether replica reads keep working while a primary is down; null if this drill does not test that. */
-    private @Nullable AvailabilityProbe probe;
+    private final @Nullable AvailabilityProbe probe;
 
-    private ClientScenario(DrillSettings settings, List<ClientAdapter.Connector> clients, DrillListener listener) {
-        this.settings = settings;
-        this.schedule = Schedule.of(settings);
-        this.clients = clients;
-        this.listener = listener;
-        this.servers = DrilledServers.start(settings, System::nanoTime, listener);
-        this.observed = servers.observed();
+    /** Its first client is the client under test. */
+    private final ClientApplication application;
+
+    private final FaultLoop faultLoop;
+
+    /** Compares Lockstep with plain Lettuce. */
+    public static DrillRunner.Scenario<DrillResult> of(DrillSettings settings) {
+        return of(settings, settings.isDemo() ? InProcessClients.DEMO_CLIENTS : InProcessClients.DEFAULT_CLIENTS);
     }
 
-    /** Runs the drill on Lockstep and, for comparison, on plain Lettuce. */
-    public static DrillResult run(DrillSettings settings, DrillListener listener) throws InterruptedException {
-        return run(
-                settings,
-                settings.isDemo() ? InProcessClients.DEMO_CLIENTS : InProcessClients.DEFAULT_CLIENTS,
-                listener);
-    }
-
-    static DrillResult run(DrillSettings settings, List<ClientAdapter.Connector> clients, DrillListener listener)
-            throws InterruptedException {
+    static DrillRunner.Scenario<DrillResult> of(DrillSettings settings, List<ClientAdapter.Connector> clients) {
         if (!clients.equals(InProcessClients.DEFAULT_CLIENTS)
                 && Schedule.of(settings).pausesApplication()) {
             throw new IllegalArgumentException(
                     "Fault 'pause-app' cannot be used with custom clients. Remove the fault, or use the built-in clients");
         }
-        listener.onPhase("starting servers");
-        try (ClientScenario execution = new ClientScenario(settings, clients, listener)) {
-            return execution.execute();
-        }
+
+        return runner -> {
+            ClientScenario scenario = new ClientScenario(settings, clients, runner);
+            return new DrillRunner.Parts<>(scenario, scenario, scenario);
+        };
     }
 
-    private DrillResult execute() throws InterruptedException {
+    private ClientScenario(DrillSettings settings, List<ClientAdapter.Connector> clients, DrillRunner runner)
+            throws InterruptedException {
+        this.settings = settings;
+        schedule = Schedule.of(settings);
+        listener = runner.listener();
+        listener.onPhase("starting servers");
+        servers = runner.own(DrilledServers.start(settings, runner.clock(), listener));
+        observed = servers.observed();
+
         listener.onPhase("connecting clients");
         DrillEndpoint endpoint = settings.endpoint();
         List<String> uris = endpoint == null ? List.of(servers.deployment().uri()) : servers.openEndpoints(endpoint);
-        if (clients.equals(InProcessClients.DEFAULT_CLIENTS)
+        boolean probesOutages = clients.equals(InProcessClients.DEFAULT_CLIENTS)
                 && schedule.steps().stream()
                         .anyMatch(step -> AvailabilityChecker.OUTAGE_FAULTS.contains(
-                                step.fault().kind()))) {
-            probe = new AvailabilityProbe(servers, uris);
+                                step.fault().kind()));
+        probe = probesOutages ? runner.own(new AvailabilityProbe(servers, uris)) : null;
+        if (schedule.pausesApplication()) { // a fault can freeze the clients only in a pod
+            application = runner.own(new ApplicationProcess(uris, settings, observed::roles));
+        } else {
+            ClientAdapter.Context context = new ClientAdapter.Context(
+                    uris,
+                    endpoint,
+                    settings.load().timeout(),
+                    servers::nowNanos,
+                    observed::isPrimary,
+                    observed::shardNamed,
+                    settings.isDemo());
+            application = runner.own(new InProcessClients(clients, context, settings.load(), settings.seed()));
         }
-        // A fault can freeze the clients only if they run in a child JVM.
-        if (schedule.pausesApplication()) {
-            try (ApplicationProcess application = new ApplicationProcess(uris, settings, observed::roles)) {
-                return execute(application, application.process());
-            }
-        }
-        ClientAdapter.Context context = new ClientAdapter.Context(
-                uris,
-                endpoint,
-                settings.load().timeout(),
-                servers::nowNanos,
-                observed::isPrimary,
-                observed::shardNamed,
-                settings.isDemo());
-        try (InProcessClients application = new InProcessClients(clients, context, settings.load(), settings.seed())) {
-            return execute(application, null);
-        }
-    }
-
-    /**
-     * Runs the workload and the faults. The application's first client is the client under test.
-     *
-     * @param process the child JVM that runs the clients; null if they run in this JVM
-     */
-    private DrillResult execute(ClientApplication application, @Nullable LocalProcess process)
-            throws InterruptedException {
-        listener.onPhase("running");
-        servers.startClock();
-        application.start(servers.originNanos());
-
-        Set<Integer> keySlots = application.keys().stream().map(Key::slot).collect(Collectors.toSet());
-        FaultLoop faultLoop = servers.newFaultLoop(
-                schedule, keySlots, () -> application.counts().get(0).ok(), process);
-        // CallQuota extends each fault's time window until it contains enough calls for a verdict.
-        faultLoop.addObserver(new CallQuota(
-                () -> application.counts().get(0),
-                servers.placement(),
-                settings.load().threads()));
+        faultLoop = newFaultLoop(settings, schedule, servers, application);
         if (probe != null) {
             faultLoop.addObserver(probe);
         }
-        Runnable onTick = () -> {
-            application.tick();
-            servers.reportProgress(schedule.length().toNanos(), application::counts);
-        };
-        servers.runFaults(faultLoop, schedule.length(), onTick);
+    }
+
+    private static FaultLoop newFaultLoop(
+            DrillSettings settings, Schedule schedule, DrilledServers servers, ClientApplication application) {
+        Set<Integer> keySlots = application.keys().stream().map(Key::slot).collect(Collectors.toSet());
+        LocalProcess process = application instanceof ApplicationProcess pod ? pod.process() : null;
+        Supplier<CallCount> callsUnderTest = () -> application.counts().getFirst();
+        FaultLoop loop = servers.newFaultLoop(
+                schedule, keySlots, () -> callsUnderTest.get().ok(), process);
+        loop.addObserver(new CallQuota(
+                callsUnderTest, servers.placement(), settings.load().threads()));
+        return loop;
+    }
+
+    @Override
+    public void start() {
+        listener.onPhase("running");
+        application.start(servers.clock().originNanos());
+    }
+
+    @Override
+    public void inject() throws InterruptedException {
+        servers.runFaults(faultLoop, schedule.length(), this::tick);
         if (settings.endpoint() != null) {
-            servers.runFaults(
-                    faultLoop, Duration.ofNanos(lastRecoveryNanos(faultLoop)).plus(POST_FAULT_DURATION), onTick);
+            long lastRecoveryNanos = faultLoop.windows(servers.nowNanos()).stream()
+                    .mapToLong(FaultWindow::settledNanos)
+                    .max()
+                    .orElse(0);
+            servers.runFaults(faultLoop, POST_FAULT_DURATION.plusNanos(lastRecoveryNanos), this::tick);
         }
+    }
+
+    private void tick() {
+        application.tick();
+        servers.reportProgress(schedule.length().toNanos(), application::counts);
+    }
+
+    @Override
+    public void stop() throws InterruptedException {
         application.finish();
-        long endNanos = servers.nowNanos();
+    }
+
+    @Override
+    public void heal() throws InterruptedException {
         servers.recover(faultLoop);
+    }
+
+    @Override
+    public DrillResult check(long endNanos) throws InterruptedException {
         listener.onPhase("checking results");
-        return buildResult(application.records(), probe == null ? List.of() : probe.finish(), faultLoop, endNanos);
-    }
+        List<ClientRecord> records = application.records();
+        List<ProbedOutage> outages = probe == null ? List.of() : probe.finish();
 
-    private long lastRecoveryNanos(FaultLoop faultLoop) {
-        return faultLoop.windows(servers.nowNanos()).stream()
-                .mapToLong(FaultWindow::settledNanos)
-                .max()
-                .orElse(0);
-    }
-
-    private DrillResult buildResult(
-            List<ClientRecord> records, List<ProbedOutage> outages, FaultLoop faultLoop, long endNanos) {
         List<FaultWindow> windows = faultLoop.windows(endNanos);
         // A lane is the timeline of one node's states.
         List<NodeLane> lanes = observed.lanes(endNanos);
@@ -169,14 +175,5 @@ public final class ClientScenario implements AutoCloseable {
                     observed.primaryChanges(), servers.placement().snapshot(), slotOwners, clientConditions));
         }
         return new DrillResult(settings, endNanos, servers.description(), windows, servers.failovers(), lanes, results);
-    }
-
-    @Override
-    public void close() {
-        try (servers) {
-            if (probe != null) {
-                probe.close();
-            }
-        }
     }
 }

@@ -1,11 +1,11 @@
 package dev.lockstep.drill.internal.copy;
 
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.sync.Member;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicIntegerArray;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
@@ -13,7 +13,7 @@ import java.util.stream.IntStream;
  * The copier processes (members) that share a drill's copy, each with its own spool (on-disk buffer). Most drills have only one.
  * Thread-safe.
  */
-final class Copiers implements AutoCloseable {
+final class Copiers implements DrillRunner.Resource {
 
     private final List<Copier> all;
     private final Path folder;
@@ -24,7 +24,6 @@ final class Copiers implements AutoCloseable {
      *
      * @param sourceUri supplies the current URI of the source, which a fault may change
      * @param folder the parent folder of the spools
-     * @param onStateReported runs for every new state of a member
      */
     Copiers(
             int count,
@@ -32,8 +31,7 @@ final class Copiers implements AutoCloseable {
             Supplier<String> sourceUri,
             String targetUri,
             Path folder,
-            Runnable onStateReported,
-            Consumer<CopierExit> onExit) {
+            CopyTimeline timeline) {
         this.folder = folder;
         this.discardedSpoolCounts = new AtomicIntegerArray(count);
         this.all = IntStream.range(0, count)
@@ -45,8 +43,8 @@ final class Copiers implements AutoCloseable {
                                 spoolOf(index).toString(),
                                 new Member(index, count).toString(),
                                 customizer),
-                        onStateReported,
-                        onExit))
+                        () -> timeline.onStateReported(this::state),
+                        timeline::onCopierExited))
                 .toList();
     }
 

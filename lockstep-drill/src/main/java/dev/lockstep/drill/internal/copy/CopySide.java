@@ -1,6 +1,7 @@
 package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.CopyDrillSettings.Kind;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.DrilledServers;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -17,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * The local Redis servers that form either the source or the target of a copy drill (the fault-injection test of {@code sync}, which copies
  * one deployment to another). Starts the servers, optionally with simulated latency, and checks their health.
  */
-final class CopySide implements AutoCloseable {
+final class CopySide implements DrillRunner.Resource {
 
     static final String PASSWORD = "drill";
     static final int DEFAULT_SHARDS = 3;

@@ -4,6 +4,7 @@ import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyDrillSettings.Kind;
 import dev.lockstep.drill.internal.copy.CopyFaultTable.Trait;
 import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.Waiter;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -15,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  * load. A fault can replace both with new instances. Each writer has a <em>ledger</em>: its record of acknowledged writes, against which
  * the target is checked.
  */
-final class CopySource implements AutoCloseable {
+final class CopySource implements DrillRunner.Resource {
 
     private record SideAndWriter(CopySide side, CopyWriter writer) {
         void close() {

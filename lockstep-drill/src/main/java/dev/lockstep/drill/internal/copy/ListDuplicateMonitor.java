@@ -2,6 +2,7 @@ package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.CopyResult;
 import dev.lockstep.drill.internal.faults.Daemons;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import java.util.List;
@@ -16,7 +17,7 @@ import java.util.stream.Stream;
  * Keeps checking the lists at a copy drill's target for duplicates. Each element is pushed only once, so this detects a write that was
  * applied twice, which a later full copy would hide from the final checks. Thread-safe.
  */
-final class ListDuplicateMonitor implements AutoCloseable {
+final class ListDuplicateMonitor implements DrillRunner.Resource {
     /* Each list is checked separately: the workload moves elements between lists, so during a full copy an element may be in both its old
      * and its new list. The script runs on every node, and pcall ignores the errors for keys that belong to other nodes. */
 

@@ -3,6 +3,7 @@ package dev.lockstep.drill.internal.database;
 import dev.lockstep.drill.DatabaseFault;
 import dev.lockstep.drill.DatabaseSetup;
 import dev.lockstep.drill.PodFault;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.localdatabase.DatabasePair;
 import dev.lockstep.localdatabase.DatabaseRoute;
@@ -29,7 +30,7 @@ import java.util.stream.Stream;
  * The database primary and replica of a drill, with Lockstep's tables and the rows of all caches. Each pod (a child JVM that uses the
  * caches) connects through its own route: a proxy address that a fault can cut, or leave pointing at a former primary.
  */
-final class DrillDatabase implements AutoCloseable {
+final class DrillDatabase implements DrillRunner.Resource {
     private static final Set<Path> REGISTERED_DRIVER_JARS = new HashSet<>();
 
     /**

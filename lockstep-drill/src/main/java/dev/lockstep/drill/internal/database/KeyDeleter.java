@@ -1,6 +1,7 @@
 package dev.lockstep.drill.internal.database;
 
 import dev.lockstep.drill.internal.faults.Daemons;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.LettuceConnections;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.resource.ClientResources;
@@ -9,7 +10,7 @@ import java.util.concurrent.CancellationException;
 import java.util.function.LongSupplier;
 
 /** Deletes random keys of the caches, as an eviction or an operator would. */
-final class KeyDeleter implements AutoCloseable {
+final class KeyDeleter implements DrillRunner.Resource {
     private final LettuceConnections connections;
     private final Thread thread;
     private volatile boolean stopped;

@@ -6,6 +6,7 @@ import dev.lockstep.drill.internal.database.CacheHistory.Sample;
 import dev.lockstep.drill.internal.database.CacheRun.PodHistory;
 import dev.lockstep.drill.internal.database.CacheRun.Status;
 import dev.lockstep.drill.internal.faults.CallCount;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.Pod;
 import dev.lockstep.drill.internal.faults.PodMain;
 import java.nio.file.Path;
@@ -27,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * <p>Caches are identified by index. The extra index {@code caches.size()} stands for the <em>baseline</em> writers, which use no cache.
  * Not thread-safe, except for {@code wakeWorkers}.
  */
-final class Pods implements AutoCloseable {
+final class Pods implements DrillRunner.Resource {
 
     /**
      * The number of an extra pod that only reads the database's replication log to invalidate the cache. Only this pod may be killed,

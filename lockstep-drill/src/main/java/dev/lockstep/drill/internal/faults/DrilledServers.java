@@ -23,10 +23,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The Redis servers of a drill (a fault-injection test), and the drill's clock. Starts and observes the servers, drives the fault
- * injection, and waits for recovery.
+ * The Redis servers of a drill. Starts and observes them, drives the fault injection, and waits for recovery.
  */
-public final class DrilledServers implements AutoCloseable {
+public final class DrilledServers implements DrillRunner.Resource {
     public static final String PASSWORD = "drill";
 
     private static final long TICK_NANOS = 20_000_000;
@@ -38,7 +37,7 @@ public final class DrilledServers implements AutoCloseable {
     /** The start script that keeps a primary from returning empty and wiping its replicas. */
     private final GuardScript guard;
 
-    private final LongSupplier nanoTime;
+    private final DrillClock clock;
     private final DrillListener listener;
     /** The node roles and failovers that the poller has seen. */
     private final ObservedShards observed;
@@ -53,20 +52,19 @@ public final class DrilledServers implements AutoCloseable {
     /** The simulated proxy or managed service in front of the servers; null if clients connect without it. */
     private @Nullable SimulatedEndpoints endpoints;
 
-    private volatile long originNanos;
     private long lastProgressNanos;
 
     private DrilledServers(
             DrillSettings.Topology topology,
             LocalDeployment deployment,
             GuardScript guard,
-            LongSupplier nanoTime,
+            DrillClock clock,
             DrillListener listener) {
         this.topology = topology;
         this.deployment = deployment;
         this.guard = guard;
-        this.nanoTime = nanoTime;
-        this.originNanos = nanoTime.getAsLong();
+        this.clock = clock;
+
         this.listener = listener;
         this.observed = new ObservedShards(Schedule.shards(topology));
         this.poller = new ServerPoller(deployment, observed, this::nowNanos);
@@ -79,17 +77,17 @@ public final class DrilledServers implements AutoCloseable {
             DrillSettings.Topology topology,
             Set<FaultKind> faults,
             @Nullable Path serverBin,
-            LongSupplier nanoTime,
+            DrillClock clock,
             DrillListener listener) {
         // links(true) puts a proxy in front of each server, so that faults can cut or delay its traffic.
-        return start(builderFor(topology).links(true), topology, faults, serverBin, nanoTime, listener);
+        return start(builderFor(topology).links(true), topology, faults, serverBin, clock, listener);
     }
 
     /** Starts the servers of a client drill. The demo delays only replication, and so needs no address but 127.0.0.1. */
-    public static DrilledServers start(DrillSettings settings, LongSupplier nanoTime, DrillListener listener) {
+    public static DrilledServers start(DrillSettings settings, DrillClock clock, DrillListener listener) {
         LocalRedis builder =
                 builderFor(settings.topology()).links(!settings.isDemo()).replicationLinks(true);
-        return start(builder, settings.topology(), settings.faults(), settings.serverBin(), nanoTime, listener);
+        return start(builder, settings.topology(), settings.faults(), settings.serverBin(), clock, listener);
     }
 
     private static DrilledServers start(
@@ -97,7 +95,7 @@ public final class DrilledServers implements AutoCloseable {
             DrillSettings.Topology topology,
             Set<FaultKind> faults,
             @Nullable Path serverBin,
-            LongSupplier nanoTime,
+            DrillClock clock,
             DrillListener listener) {
         builder.password(PASSWORD);
         if (serverBin != null) {
@@ -108,7 +106,7 @@ public final class DrilledServers implements AutoCloseable {
         }
         LocalDeployment deployment = builder.start();
         try {
-            return new DrilledServers(topology, deployment, new GuardScript(serverBin, PASSWORD), nanoTime, listener);
+            return new DrilledServers(topology, deployment, new GuardScript(serverBin, PASSWORD), clock, listener);
         } catch (RuntimeException e) {
             deployment.close();
             throw e;
@@ -148,19 +146,12 @@ public final class DrilledServers implements AutoCloseable {
         return endpoints.uris();
     }
 
-    /** Sets the drill's clock to zero, just before the workload's first call. */
-    public void startClock() {
-        originNanos = nanoTime.getAsLong();
+    public DrillClock clock() {
+        return clock;
     }
 
-    /** The time of the first call, by the clock that all processes of this machine share. */
-    public long originNanos() {
-        return originNanos;
-    }
-
-    /** Nanoseconds since the first call. */
     public long nowNanos() {
-        return nanoTime.getAsLong() - originNanos;
+        return clock.nowNanos();
     }
 
     private void reportFault(String description) {

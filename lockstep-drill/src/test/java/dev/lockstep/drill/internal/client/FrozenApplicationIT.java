@@ -74,7 +74,7 @@ class FrozenApplicationIT {
     @ParameterizedTest
     @EnumSource
     void lockstepKeepsItsPromisesThroughAFailoverThatItDidNotSee(DrillSettings.Topology topology) throws Exception {
-        DrillResult result = new Drill(pausedAroundAFailover(topology)).run();
+        DrillResult result = Drill.of(pausedAroundAFailover(topology)).run();
 
         assertThat(result.verdict())
                 .as(VerdictTable.text(result))
@@ -111,7 +111,7 @@ class FrozenApplicationIT {
     }
 
     private static Drill inThePause(Runnable action) {
-        return new Drill(pausedAroundAFailover(DrillSettings.Topology.SENTINEL)).listener(new DrillListener() {
+        return Drill.of(pausedAroundAFailover(DrillSettings.Topology.SENTINEL)).listener(new DrillListener() {
             @Override
             public void onFault(long atNanos, String what) {
                 if (what.startsWith("the application: paused")) {

@@ -22,6 +22,7 @@ import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.drill.Violation;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.ObservedShards;
 import dev.lockstep.drill.internal.faults.PrimaryChange;
 import dev.lockstep.drill.internal.faults.Schedule;
@@ -132,7 +133,7 @@ class NegativeControlIT {
             throws InterruptedException {
         DrillSettings settings = DrillFixtures.settings(topology, seed, SECONDS_OF_LOAD, fault)
                 .withLoad(new DrillSettings.Load(16, 800, Duration.ofMillis(timeoutMillis)));
-        DrillResult result = ClientScenario.run(settings, List.of(client), new DrillListener() {});
+        DrillResult result = DrillRunner.run(ClientScenario.of(settings, List.of(client)), new DrillListener() {});
         assertThat(result.faults()).isNotEmpty();
         return result.clients().get(0);
     }

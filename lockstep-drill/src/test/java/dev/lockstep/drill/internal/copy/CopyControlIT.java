@@ -5,13 +5,14 @@ import static dev.lockstep.drill.CopyDrillSettings.Kind.STANDALONE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
-import dev.lockstep.drill.CopyDrill;
 import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyFault;
 import dev.lockstep.drill.CopyResult;
+import dev.lockstep.drill.Drill;
 import dev.lockstep.drill.DrillFixtures;
 import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.Verdict;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.local.LocalServer;
 import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
@@ -128,8 +129,8 @@ class CopyControlIT {
     @Test
     void aCopyThatTakesAwayWhatItsEmptySourceLacksIsFoundThoughBothAreEqualAtTheEnd() throws InterruptedException {
         CopierProgram.Customizer emptying = settings -> settings.acceptLoss(Instant.MAX);
-        CopyResult result =
-                CopyScenario.run(brief(CopyFault.EMPTY_SOURCE), new DrillListener() {}, emptying, target -> {});
+        CopyResult result = DrillRunner.run(
+                new CopyScenario(brief(CopyFault.EMPTY_SOURCE), emptying, target -> {}), new DrillListener() {});
 
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
         assertThat(result.findings())
@@ -145,7 +146,7 @@ class CopyControlIT {
     @Tag("full")
     @Test
     void aCopyThatEndsAtTheLossAndGoesOnOnceItIsAcceptedIsValid() throws InterruptedException {
-        CopyResult result = new CopyDrill(brief(CopyFault.EMPTY_SOURCE)).run();
+        CopyResult result = Drill.of(brief(CopyFault.EMPTY_SOURCE)).run();
 
         assertThat(result.struck()).hasSize(1);
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.VALID);
@@ -153,11 +154,9 @@ class CopyControlIT {
 
     @Test
     void aCopyThatIsHarmedIsFoundByEveryJudge() throws InterruptedException {
-        CopyResult result = CopyScenario.run(
-                brief(CopyFault.CUT_COPIER),
-                new DrillListener() {},
-                CopierProgram.Customizer.NONE,
-                CopyControlIT::harm);
+        CopyResult result = DrillRunner.run(
+                new CopyScenario(brief(CopyFault.CUT_COPIER), CopierProgram.Customizer.NONE, CopyControlIT::harm),
+                new DrillListener() {});
 
         assertThat(result.struck()).hasSize(1);
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);

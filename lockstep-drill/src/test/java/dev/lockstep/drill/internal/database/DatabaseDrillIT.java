@@ -3,19 +3,20 @@ package dev.lockstep.drill.internal.database;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.drill.CacheResult;
-import dev.lockstep.drill.DatabaseDrill;
 import dev.lockstep.drill.DatabaseDrillSettings;
 import dev.lockstep.drill.DatabaseFault;
 import dev.lockstep.drill.DatabaseOutage;
 import dev.lockstep.drill.DatabaseResult;
 import dev.lockstep.drill.DatabaseSetup;
 import dev.lockstep.drill.Disagreement;
+import dev.lockstep.drill.Drill;
 import dev.lockstep.drill.DrillFixtures;
 import dev.lockstep.drill.DrillListener;
 import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.PodFault;
 import dev.lockstep.drill.Verdict;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.readthrough.Agreement;
 import java.sql.Connection;
 import java.sql.SQLException;
@@ -43,7 +44,7 @@ class DatabaseDrillIT {
 
     @Test
     void findsLockstepValidWhileTheUsualWayIsNot() throws InterruptedException {
-        DatabaseResult result = new DatabaseDrill(brief()).run();
+        DatabaseResult result = Drill.of(brief()).run();
 
         // The reasons come first, because a summary of failures may keep only the beginning of a message.
         assertThat(result.verdict())
@@ -95,8 +96,9 @@ class DatabaseDrillIT {
         CacheUnderTest late =
                 new CacheUnderTest("told too late", CacheUnderTest.Promise.SINCE_COMMIT, false, List.of(), Late::new);
 
-        DatabaseResult result = DatabaseScenario.run(
-                brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())), List.of(late), new DrillListener() {});
+        DatabaseResult result = DrillRunner.run(
+                new DatabaseScenario(brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())), List.of(late)),
+                new DrillListener() {});
 
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
         assertThat(result.caches().get(0).findings())
@@ -127,9 +129,8 @@ class DatabaseDrillIT {
         CacheUnderTest jammed =
                 new CacheUnderTest("jammed", CacheUnderTest.Promise.SINCE_COMMIT, false, List.of(), Jammed::new);
 
-        DatabaseResult result = DatabaseScenario.run(
-                brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())),
-                List.of(jammed),
+        DatabaseResult result = DrillRunner.run(
+                new DatabaseScenario(brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())), List.of(jammed)),
                 new DrillListener() {});
 
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
