@@ -19,11 +19,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Health check rules on whether the servers accept writes now, and on what may soon stop them.
- *
- * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). {@code facts.trials()}
- * holds the results of test connections and logins. Commands in a fix are only printed; risky ("opt-in") commands are printed commented
- * out, after a caveat.
+ * Health check rules on whether the servers accept writes now, and on what may soon stop them. {@code facts.trials()} holds the results of
+ * test connections and logins.
  */
 final class AvailabilityRules {
 

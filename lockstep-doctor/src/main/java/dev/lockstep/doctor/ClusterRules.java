@@ -20,12 +20,7 @@ import java.util.function.BiFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * Health check rules on whether a Redis Cluster serves all slots, and its nodes agree on their owners.
- *
- * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
- * printed; risky ("opt-in") commands are printed commented out, after a caveat.
- */
+/** Health check rules on whether a Redis Cluster serves all slots, and its nodes agree on their owners. */
 final class ClusterRules {
 
     static final String SLOT_MIGRATION = "slot-migration";

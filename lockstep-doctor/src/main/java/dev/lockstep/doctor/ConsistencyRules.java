@@ -27,11 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Health check rules on whether the servers match in their keys, and in what is not replicated (users, modules, settings), so that a
- * failover changes nothing for applications.
- *
- * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
- * printed; risky ("opt-in") commands are printed commented out, after a caveat. A "persist step" tells the user how to make a change
- * survive a restart.
+ * failover changes nothing for applications. A "persist step" tells the user how to make a change survive a restart.
  */
 final class ConsistencyRules {
 

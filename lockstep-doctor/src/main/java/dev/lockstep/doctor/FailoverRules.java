@@ -16,12 +16,7 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Health check rules on whether a replica can safely take over.
- *
- * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
- * printed; risky ("opt-in") commands are printed commented out, after a caveat.
- */
+/** Health check rules on whether a replica can safely take over. */
 final class FailoverRules {
 
     /**

@@ -20,12 +20,7 @@ import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * Health check rules on how much data a primary's failure would lose, and on whether a replica could recover from a short disconnect.
- *
- * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
- * printed; risky ("opt-in") commands are printed commented out, after a caveat.
- */
+/** Health check rules on how much data a primary's failure would lose, and on whether a replica could recover from a short disconnect. */
 final class LossRules {
 
     private static final Pattern REPLICA_BUFFER_LIMIT = Pattern.compile("(?:slave|replica) (\\d+) ");

@@ -15,10 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/**
- * Health check rules on known bugs in the servers' versions, and on their compatibility. Each rule reads the collected server replies, and
- * reports findings as (location, observation, impact, fix). Commands in a fix are only printed.
- */
+/** Health check rules on known bugs in the servers' versions, and on their compatibility. */
 final class ReleaseRules {
 
     /** Each rule has a code, the queries that a server must have answered to be checked, and the check itself. */

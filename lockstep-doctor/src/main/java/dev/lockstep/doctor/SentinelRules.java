@@ -22,11 +22,8 @@ import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /**
- * Health check rules on whether the sentinels agree, and can authorize a failover.
- *
- * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
- * printed; risky ("opt-in") commands are printed commented out, after a caveat. A sentinel's {@code view()} is its last polled state, and
- * {@code masterFields()} its reply to {@code SENTINEL MASTER}.
+ * Health check rules on whether the sentinels agree, and can authorize a failover. A sentinel's {@code view()} is its last polled state,
+ * and {@code masterFields()} its reply to {@code SENTINEL MASTER}.
  */
 final class SentinelRules {
 

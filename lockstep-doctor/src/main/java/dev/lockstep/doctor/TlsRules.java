@@ -9,10 +9,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/**
- * Health check rules on expiring certificates and unencrypted replication. Each rule reads the collected server replies, and reports
- * findings as (location, observation, impact, fix). Commands in a fix are only printed.
- */
+/** Health check rules on expiring certificates and unencrypted replication. */
 final class TlsRules {
 
     static final List<Rule> ALL = List.of(

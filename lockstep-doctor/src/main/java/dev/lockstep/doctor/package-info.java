@@ -6,6 +6,9 @@
  * polled for the current state. Each {@code Rule} is a pure function of the servers' replies. The checks are read-only, and need only the
  * permissions of their queries; a rule whose query was rejected is listed as not checked.
  *
+ * <p>A rule reports each <em>finding</em> as its location, observation, impact and fix. The commands of a fix are only printed. A risky
+ * (<em>opt-in</em>) command is printed commented out, after a caveat.
+ *
  * <p>This module serves the {@code lockstep} command, and has no Java API. Any release may change its types.
  */
 @NullMarked

@@ -1,9 +1,6 @@
 package dev.lockstep.drill;
 
-/**
- * A kind of consistency or availability violation that a drill (a fault-injection test) can detect in a client. One
- * occurrence makes the verdict INVALID.
- */
+/** A kind of consistency or availability violation that a drill can detect in a client. One occurrence makes the verdict INVALID. */
 public enum Anomaly {
     OWN_WRITE_NOT_READ("read-your-writes violation", "A session read a value older than its own last write."),
     READ_WENT_BACK("non-monotonic read", "A session read a value older than one it had already read."),

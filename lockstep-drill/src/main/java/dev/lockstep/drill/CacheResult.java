@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The result of a database drill (a fault-injection test) for one caching strategy.
+ * The result of a database drill for one caching strategy.
  *
  * @param name the strategy's name, such as {@code never older}
  * @param isControl whether the cache runs only for comparison

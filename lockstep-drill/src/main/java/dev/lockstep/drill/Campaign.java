@@ -13,8 +13,7 @@ import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 
 /**
- * A series of drills (fault-injection tests) with consecutive seeds. Their reports and a summary are written to one
- * folder.
+ * A series of drills with consecutive seeds. Their reports and a summary are written to one folder.
  *
  * <p>The folder keeps the results, so a restarted campaign continues where it stopped. A drill that cannot run to its end counts as
  * UNKNOWN, and the others still run. Not thread-safe.

@@ -8,10 +8,7 @@ import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The tab-separated results file of a campaign (a series of drills with consecutive seeds). A line is appended as each drill ends. Not
- * thread-safe.
- */
+/** The tab-separated results file of a campaign. A line is appended as each drill ends. Not thread-safe. */
 final class CampaignResults {
     private static final String HEADER = "seed\tverdict\tresult\tcontrols\tfaults\tagain\n";
     private static final int COLUMNS = 6;

@@ -7,7 +7,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The result of a drill (a fault-injection test) for one client.
+ * The result of a drill for one client.
  *
  * @param name the client's name, such as {@code Lockstep}
  * @param settings the client's non-default settings, one line each

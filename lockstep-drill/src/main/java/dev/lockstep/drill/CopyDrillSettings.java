@@ -12,8 +12,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings of a copy drill: the fault-injection test of {@code sync}, which copies one Redis deployment to another.
- * Equal settings produce the same fault schedule and the same writes.
+ * The settings of a copy drill. Equal settings produce the same fault schedule and the same writes.
  *
  * <p>By default, one process copies by PSYNC, and the topologies and faults can be chosen. In the two variants, {@link #withoutPsync} and
  * {@link #withMembers}, they must keep their defaults.
@@ -220,8 +219,8 @@ public record CopyDrillSettings(
     }
 
     /**
-     * Returns these settings with several members (copying processes). The source is then a cluster with two shards per member. A fixed set
-     * of overlapping faults is injected every 20 s; the seed decides their order and the topology of the target.
+     * Returns these settings with several members. The source is then a cluster with two shards per member. A fixed set of overlapping
+     * faults is injected every 20 s; the seed decides their order and the topology of the target.
      *
      * @throws IllegalArgumentException if faults or kinds of deployments were chosen, or the source refuses PSYNC
      */

@@ -4,11 +4,7 @@ import dev.lockstep.drill.internal.report.EnumIds;
 import java.util.EnumSet;
 import java.util.Set;
 
-/**
- * A kind of fault in a copy drill, the fault-injection test of {@code sync}. Its id is its name in lower case with dashes,
- * such as {@code kill-copier}. The <em>copier</em> is the process that copies, and its <em>spool</em> is its on-disk buffer. A
- * <em>member</em> is one of several copiers that share a copy.
- */
+/** A kind of fault in a copy drill. Its id is its name in lower case with dashes, such as {@code kill-copier}. */
 public enum CopyFault {
     // Each constant has a row in CopyFaultTable. Plans depend on the order of these, so add a new one at the end.
     KILL_COPIER("sync process: killed with SIGKILL and restarted"),

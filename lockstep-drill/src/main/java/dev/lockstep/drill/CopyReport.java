@@ -12,11 +12,10 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * Renders the result of a copy drill (the fault-injection test of {@code sync}) as a self-contained HTML page with light
- * and dark themes.
+ * Renders the result of a copy drill as a self-contained HTML page with light and dark themes.
  *
- * <p>In the page's wording, a <em>copier</em> is a process that copies, a <em>judge</em> is an independent check of the copy, the
- * <em>distances</em> are the simulated network latencies, and <em>whole</em> means that the deployments have recovered from a fault.
+ * <p>In the page's wording, the <em>distances</em> are the simulated network latencies, and <em>whole</em> means that the deployments have
+ * recovered from a fault.
  */
 public final class CopyReport {
 

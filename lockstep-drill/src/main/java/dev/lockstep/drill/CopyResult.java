@@ -16,8 +16,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The result of one copy drill, the fault-injection test of {@code sync}. {@link CopyReport} renders it. A <em>copier</em>
- * is a process that copies, and a <em>judge</em> is one of the independent checks of the copy.
+ * The result of one copy drill. {@link CopyReport} renders it.
  *
  * @param source the topology of the source
  * @param target the topology of the target

@@ -12,8 +12,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings of a database drill, the fault-injection test of database caches. Equal settings produce the same fault
- * schedule and the same workload, whose size is fixed.
+ * The settings of a database drill. Equal settings produce the same fault schedule and the same workload, whose size is fixed.
  *
  * @param topology the Redis topology
  * @param seed the random seed of the schedule and the workload

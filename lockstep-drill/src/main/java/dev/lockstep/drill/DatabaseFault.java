@@ -5,10 +5,7 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 
-/**
- * A kind of fault that a database drill injects into the database or into a <em>pod</em> (an application process that uses
- * the caches). A <em>followed</em> cache is invalidated by <em>followers</em>: pods that read the database's replication log.
- */
+/** A kind of fault that a database drill injects into the database or into a pod. */
 public enum DatabaseFault {
     // Each constant has a row in DatabaseFaultTable. Plans depend on the order of these, so add a new one at the end.
 

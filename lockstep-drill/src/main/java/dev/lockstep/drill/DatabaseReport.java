@@ -9,11 +9,9 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * Renders the result of a database drill (the fault-injection test of database caches) as a self-contained HTML page with
- * light and dark themes.
+ * Renders the result of a database drill as a self-contained HTML page with light and dark themes.
  *
- * <p>In the page's wording, <em>old</em> means stale, a <em>pod</em> is an application process, and a <em>control</em> is a conventional
- * cache that runs for comparison. "Never older" and "soon equal" are Lockstep's strong and eventual consistency levels.
+ * <p>In the page's wording, <em>old</em> means stale. "Never older" and "soon equal" are Lockstep's strong and eventual consistency levels.
  */
 public final class DatabaseReport {
 

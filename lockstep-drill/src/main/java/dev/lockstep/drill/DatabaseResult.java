@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * The result of one database drill, the fault-injection test of database caches. {@link DatabaseReport} renders it.
+ * The result of one database drill. {@link DatabaseReport} renders it.
  *
  * @param lengthNanos the time from the first call to the last
  * @param servers the servers and their non-default settings, one line each
@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
  * @param faults the Redis faults
  * @param caches Lockstep's caches, and then the controls (conventional caches that run for comparison)
  * @param outages the database faults
- * @param podFaults the faults of a single pod (application process)
+ * @param podFaults the faults of a single pod
  */
 public record DatabaseResult(
         DatabaseDrillSettings settings,

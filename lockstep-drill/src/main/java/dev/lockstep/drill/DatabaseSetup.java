@@ -7,8 +7,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The database part of a database drill's settings: the server to start, the faults of the database and of the pods
- * (application processes), and the caches to run.
+ * The database part of a database drill's settings: the server to start, the faults of the database and of the pods, and the caches to run.
  *
  * @param faults the faults to inject; may be empty
  * @param databaseBin the MariaDB or MySQL server binary; null for the bundled PostgreSQL

@@ -39,7 +39,7 @@ public interface DrillListener {
      *
      * @param perSecond successful calls per second
      * @param failed all calls that ended with an exception, including {@code unconfirmed}
-     * @param unconfirmed durable writes (writes that wait for replicas) that were executed, but that too few replicas confirmed in time
+     * @param unconfirmed durable writes that were executed, but that too few replicas confirmed in time
      */
     record Calls(String client, long perSecond, long failed, long unconfirmed) {
 

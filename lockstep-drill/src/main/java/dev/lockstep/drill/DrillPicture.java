@@ -16,7 +16,7 @@ import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 
 /**
- * Renders the result of a drill (a fault-injection test) as a standalone SVG, for a README or an incident record.
+ * Renders the result of a drill as a standalone SVG, for a README or an incident record.
  *
  * <p>Each client has two lanes (horizontal bars along the time axis), for writes and for reads, with three statistics below. The lanes show
  * gaps without a successful call (CSS class {@code none}), and reads that missed the client's own writes ({@code old}). Vertical lines show

@@ -3,7 +3,7 @@ package dev.lockstep.drill;
 import java.util.List;
 
 /**
- * The result of one client drill (a fault-injection test). {@link VerdictTable} and {@link Report} render it.
+ * The result of one client drill. {@link VerdictTable} and {@link Report} render it.
  *
  * @param lengthNanos the time from the first call to the last
  * @param failovers how often another node became primary

@@ -12,8 +12,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The settings of a client drill (a fault-injection test). Equal settings produce the same fault schedule and the same
- * workload.
+ * The settings of a client drill. Equal settings produce the same fault schedule and the same workload.
  *
  * @param topology the Redis topology
  * @param seed the random seed of the schedule, the workload and its staleness bounds

@@ -8,10 +8,7 @@ import java.util.EnumSet;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/**
- * A kind of fault that a drill injects. Its id is its name in lower case with dashes, such as {@code kill-primary}. The
- * <em>guard</em> is a start script that keeps a primary from returning empty and wiping its replicas.
- */
+/** A kind of fault that a drill injects. Its id is its name in lower case with dashes, such as {@code kill-primary}. */
 public enum FaultKind {
     // Each constant has a row in FaultTable. Schedules depend on the order of these, so add a new one at the end.
     KILL_PRIMARY("killed, restarted after failover"),

@@ -3,7 +3,7 @@ package dev.lockstep.drill;
 import java.util.Map;
 
 /**
- * The statistics of one client in a drill (a fault-injection test), whatever its verdict. Times are in nanoseconds.
+ * The statistics of one client in a drill, whatever its verdict. Times are in nanoseconds.
  *
  * <p>A <em>durable write</em> waits for replicas, and throws if too few confirm it in time, although the primary has executed it.
  * {@link #failed()} includes these unconfirmed writes, and {@link #callsFailed()} excludes them.

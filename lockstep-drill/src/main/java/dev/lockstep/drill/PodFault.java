@@ -1,8 +1,7 @@
 package dev.lockstep.drill;
 
 /**
- * A fault injected into a single pod (application process) of a database drill. Times are nanoseconds since the drill's
- * first call.
+ * A fault injected into a single pod of a database drill. Times are nanoseconds since the drill's first call.
  *
  * @param pod the pod's number, from 1
  */

@@ -11,10 +11,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/**
- * Renders the result of a client drill (a fault-injection test) as a self-contained HTML page with light and dark themes.
- * In the page's wording, a <em>promise</em> is a consistency guarantee, and a <em>control</em> is a client that runs only for comparison.
- */
+/** Renders the result of a client drill as a self-contained HTML page with light and dark themes. */
 public final class Report {
 
     private static final String VERDICT_EXPLANATION =

@@ -6,8 +6,7 @@ import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The progress of a copy (a running {@code lockstep sync} job), over all shards of its source. {@code sync} serves it as
- * JSON, and {@code lockstep watch} reads it.
+ * The progress of a copy, over all shards of its source. {@code sync} serves it as JSON, and {@code lockstep watch} reads it.
  *
  * @param from the source's URI, passwords masked
  * @param to the target's URI, passwords masked

@@ -52,9 +52,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The monitoring service behind {@code lockstep watch}. It monitors Redis deployments, copies (running {@code lockstep
- * sync} jobs) and backups, serves their state over HTTP, and raises alarms for findings (detected problems, also called issues). The
- * "doctor" runs the health checks of {@code lockstep doctor}.
+ * The monitoring service behind {@code lockstep watch}. It monitors Redis deployments, copies and backups, serves their state over HTTP,
+ * and raises alarms for findings. The "doctor" runs the health checks of {@code lockstep doctor}.
  *
  * <p>One thread owns the state. It updates it every second and on each topology change, and never blocks on a server or a disk.
  */

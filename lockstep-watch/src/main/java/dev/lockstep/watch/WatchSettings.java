@@ -20,8 +20,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The Redis deployments, copies (running {@code lockstep sync} jobs) and backups that a {@link Watch} monitors, and where
- * it sends alarms. Methods throw {@link IllegalArgumentException} for an invalid value.
+ * The Redis deployments, copies and backups that a {@link Watch} monitors, and where it sends alarms. Methods throw
+ * {@link IllegalArgumentException} for an invalid value.
  */
 public final class WatchSettings {
 

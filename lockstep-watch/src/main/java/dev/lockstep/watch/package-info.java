@@ -6,6 +6,10 @@
  * through which {@code lockstep sync} reports. Nothing here changes a server, and no name from a server or a user is ever rendered as
  * markup.
  *
+ * <ul>
+ *   <li>A <em>finding</em> is a detected problem. With the time since which it has been active, it is an <em>issue</em>.
+ * </ul>
+ *
  * <p>This module serves the {@code lockstep} command, and has no Java API. Any release may change its types.
  */
 @NullMarked

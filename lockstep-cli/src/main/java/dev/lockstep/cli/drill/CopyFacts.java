@@ -6,8 +6,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The JSON result of a copy drill: a fault-injection test that kills {@code sync} processes and servers, and then compares source and
- * target. Times count from the start of the first process.
+ * The JSON result of a copy drill. Times count from the start of the first process.
  *
  * @param verdict VALID, INVALID or UNKNOWN
  * @param reasons why the verdict is not VALID

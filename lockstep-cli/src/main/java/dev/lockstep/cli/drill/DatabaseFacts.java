@@ -10,8 +10,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The JSON result of a database drill: a fault-injection test of caches in front of a SQL database. Times of faults count from the first
- * call.
+ * The JSON result of a database drill. Times of faults count from the first call.
  *
  * @param verdict of Lockstep's caches together: VALID, INVALID or UNKNOWN
  * @param reasons why the verdict is not VALID

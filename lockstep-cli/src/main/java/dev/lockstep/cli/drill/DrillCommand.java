@@ -24,10 +24,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/**
- * {@code lockstep drill}: runs a fault-injection test on real servers under load, and prints its verdict. A campaign is a series of drills
- * with consecutive seeds.
- */
+/** {@code lockstep drill}: runs a fault-injection test on real servers under load, and prints its verdict. */
 @Command(
         name = "drill",
         description = {

@@ -15,8 +15,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The JSON result of a client drill: a fault-injection test that checks each client's guarantees ("promises"). Times of faults count from
- * the first call.
+ * The JSON result of a client drill. Times of faults count from the first call.
  *
  * @param verdict of the client under test: VALID, INVALID or UNKNOWN
  * @param command the command line that repeats the drill

@@ -17,10 +17,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/**
- * The options of {@code lockstep drill} (a fault-injection test), and their conversion to settings. An option that is not given keeps the
- * settings' default.
- */
+/** The options of {@code lockstep drill}, and their conversion to settings. An option that is not given keeps the settings' default. */
 final class DrillOptions {
 
     private static final String POSTGRESQL_RESOURCE = "/postgres-linux-x86_64.txz";

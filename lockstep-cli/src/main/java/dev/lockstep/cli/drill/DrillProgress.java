@@ -6,10 +6,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/**
- * Prints the progress of a drill (a fault-injection test) on stderr: one line per fault and, on a terminal, a status line below them that
- * is rewritten.
- */
+/** Prints the progress of a drill on stderr: one line per fault and, on a terminal, a status line below them that is rewritten. */
 final class DrillProgress implements DrillListener {
     private static final long NANOS_PER_SECOND = 1_000_000_000;
     private static final long SECONDS_BETWEEN_LINES = 10;

@@ -4,7 +4,7 @@ package dev.lockstep.cli.shared;
 public enum ExitCode {
     /** The command succeeded. Also for a command that runs until it is stopped. */
     OK(0),
-    /** The command failed, or a drill (a fault-injection test) was inconclusive. */
+    /** The command failed, or a drill was inconclusive. */
     FAILURE(1),
     /** The arguments are wrong. */
     USAGE(2),

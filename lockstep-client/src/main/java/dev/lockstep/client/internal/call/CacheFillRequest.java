@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A near (in-process) cache's request to cache the result of one read. It is attached to the call, and granted if the read runs on a
- * connection with {@code CLIENT TRACKING}.
+ * A near cache's request to cache the result of one read. It is attached to the call, and granted if the read runs on a connection with
+ * {@code CLIENT TRACKING}.
  */
 public final class CacheFillRequest {
 

@@ -1,6 +1,6 @@
 package dev.lockstep.client.internal.call;
 
-/** The receiver of a hash slot's calls (application commands): the owning shard, or a queue while the slot changes its owner. */
+/** The receiver of a hash slot's calls: the owning shard, or a queue while the slot changes its owner. */
 public interface CallDestination {
 
     void submit(Call call);

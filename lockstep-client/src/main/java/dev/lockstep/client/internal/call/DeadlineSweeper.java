@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Times out pending calls (application commands) at their deadline, wherever they are queued.
+ * Times out pending calls at their deadline, wherever they are queued.
  *
  * <p>Any thread may add calls, and one timer thread sweeps. A sweep every few milliseconds costs less than a timer for each call, since
  * most calls complete before a sweep sees them. The sweeps stop while no call is pending.

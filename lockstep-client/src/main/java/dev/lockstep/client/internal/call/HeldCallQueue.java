@@ -9,8 +9,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A queue of calls (application commands) that wait for a primary or a slot owner, limited in number and bytes. Once it is released, new
- * calls pass straight through it.
+ * A queue of calls that wait for a primary or a slot owner, limited in number and bytes. Once it is released, new calls pass straight
+ * through it.
  *
  * <p>Any thread may {@link #submit}, which takes no lock. The other methods are guarded by the owner's lock.
  */

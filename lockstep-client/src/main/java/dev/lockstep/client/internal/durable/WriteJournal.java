@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * therefore lose. Thread-safe.
  *
  * <p>Each write has a {@link PositionMark}: a placeholder for its replication position, which the primary's next INFO fills in. The write
- * survives a failover if that position is in the new primary's lineage (its replication ID and the IDs that it descends from).
+ * survives a failover if that position is in the new primary's lineage.
  */
 final class WriteJournal {
     /* To save memory, the journal stores only each write's keys, packed into byte arrays. Consecutive writes with the same mark form a

@@ -3,8 +3,8 @@ package dev.lockstep.client.internal.history;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The conditions under which a near (in-process) cache may serve a value. They are checked against the primary's latest report: its reply
- * to a heartbeat, which carries its replication position.
+ * The conditions under which a near cache may serve a value. They are checked against the primary's latest report: its reply to a
+ * heartbeat, which carries its replication position.
  *
  * @param period the span of unbroken invalidation delivery in which the value was read; the value ends with it
  * @param requestedAtNanos when the client requested the value

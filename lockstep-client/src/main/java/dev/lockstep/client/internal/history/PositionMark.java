@@ -7,8 +7,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A point in the command stream of a connection to the primary. Like a future, it is later resolved to a replication position (replication
- * ID and offset), by the next {@code INFO replication} on that connection. Lock-free.
+ * A point in the command stream of a connection to the primary. Like a future, it is later resolved to a replication position, by the next
+ * {@code INFO replication} on that connection. Lock-free.
  *
  * <p>All calls answered between two INFOs share one mark, so a session needs only a reference to remember what it has seen. The position is
  * an upper bound: it may include slightly later writes of other clients.

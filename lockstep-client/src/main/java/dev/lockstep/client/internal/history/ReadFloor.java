@@ -9,11 +9,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The lowest replication position (replication ID and offset) that one session may read from in one shard. Every reply raises it, which
- * gives read-your-writes and monotonic reads on replicas. Thread-safe.
+ * The lowest replication position that one session may read from in one shard. Every reply raises it, which gives read-your-writes and
+ * monotonic reads on replicas. Thread-safe.
  *
  * <p>A reply from the primary is recorded as a {@link PositionMark}, whose position the next INFO resolves. After a failover, a position
- * outside the new {@link Lineage} (the primary's replication ID and its ancestors) is reported as a rollback.
+ * outside the new {@link Lineage} is reported as a rollback.
  *
  * <p>The floor shared by the client's default views has a cell for each hash bucket of keys, so that a write to one key does not delay
  * reads of all others. A {@code Session} is created per request, and has only the cell for all keys. For near caches, it also notes

@@ -21,8 +21,8 @@ public final class ReplicaFloor {
     private final Function<Position, Fate> fateOf;
 
     /**
-     * A replica below this mark may lack any key. Or it may still have keys that a repair (the deletion of keys with lost writes) has
-     * removed, or lack data that was read from a demoted primary.
+     * A replica below this mark may lack any key. Or it may still have keys that a repair has removed, or lack data that was read from a
+     * demoted primary.
      */
     private final AtomicReference<@Nullable PositionMark> requiredMark = new AtomicReference<>();
 

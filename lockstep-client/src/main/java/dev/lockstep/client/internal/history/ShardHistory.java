@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * <ul>
  *   <li>the lineage: the primary's replication ID and its ancestors;
  *   <li>the replica floor: the position that any replica needs to serve consistent reads, as a mark that the primary's next INFO resolves;
- *   <li>each session's read floor (the lowest position that it may read from), which is checked for rollbacks after a failover.
+ *   <li>each session's read floor, which is checked for rollbacks after a failover.
  * </ul>
  */
 public final class ShardHistory {
@@ -36,7 +36,7 @@ public final class ShardHistory {
     private final String name;
     /** The known parent of each replication ID, and the offset at which the two diverged. */
     private final HistoryGraph graph;
-    /** The primary's recent positions (replication ID and offset) with their times, for reads with bounded staleness. */
+    /** The primary's recent positions with their times, for reads with bounded staleness. */
     private final PositionSamples samples = new PositionSamples();
 
     /** The replication IDs of earlier lineages. After a restart, the graph does not lead to them. */
@@ -90,8 +90,8 @@ public final class ShardHistory {
     }
 
     /**
-     * Flags a possible rollback (loss of data already seen) for the calls without an explicit session, because the position of their last
-     * reads on the former primary is unknown.
+     * Flags a possible rollback for the calls without an explicit session, because the position of their last reads on the former primary
+     * is unknown.
      */
     public void flagSharedRollback() {
         sessionFloors().stream().filter(floor -> floor.owner.isShared()).forEach(ReadFloor::flagRollback);

@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * there. Thread-safe.
  *
  * <p>A period ends for good when the connection is lost, when the server's role or replication ID changes, or when the server invalidates
- * all keys. A near (in-process) cache must not serve a value from a period that has ended.
+ * all keys. A near cache must not serve a value from a period that has ended.
  */
 public final class TrackingPeriod {
 

@@ -27,8 +27,8 @@ import java.util.concurrent.CancellationException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One transmission of a command on one link (connection): either of an application's call or of an internal command such as INFO. Confined
- * to the connection's event loop once it is written.
+ * One transmission of a command on one link: either of an application's call or of an internal command such as INFO. Confined to the
+ * connection's event loop once it is written.
  *
  * <p>Lettuce gets the attempt, and never the application's command. So the client can retry a call, and a late reply to an earlier attempt
  * changes nothing.

@@ -3,7 +3,7 @@ package dev.lockstep.client.internal.link;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.command.Redirect;
 
-/** The callbacks through which a shard's connections return calls (application commands) for completion or rerouting. */
+/** The callbacks through which a shard's connections return calls for completion or rerouting. */
 public interface CallRouter {
 
     /** Records the reply's replication position in the session, and delivers the reply once the call's guarantees hold. */

@@ -23,10 +23,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Opens links (connections to one server). A handshake of PING, CLIENT ID and INFO identifies the server before any application command is
- * sent.
- */
+/** Opens links. A handshake of PING, CLIENT ID and INFO identifies the server before any application command is sent. */
 public final class LinkOpener {
 
     /**

@@ -19,8 +19,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection to one server process, from its handshake until it is lost; it never reconnects. It batches attempts (single transmissions
- * of a command), detects an unresponsive server, and passes replies to its {@link Handler}.
+ * One connection to one server process, from its handshake until it is lost; it never reconnects. It batches attempts, detects an
+ * unresponsive server, and passes replies to its {@link Handler}.
  *
  * <p>Any thread may {@link #send}. Everything else happens on the connection's event loop.
  */

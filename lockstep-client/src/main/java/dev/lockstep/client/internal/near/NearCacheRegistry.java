@@ -7,8 +7,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
 /**
- * The near (in-process) caches of one client. Broadcasts each invalidation to all of them, and derives the heartbeat interval from their
- * leases. Thread-safe.
+ * The near caches of one client. Broadcasts each invalidation to all of them, and derives the heartbeat interval from their leases.
+ * Thread-safe.
  */
 public final class NearCacheRegistry {
 

@@ -24,8 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Maintains the link (connection) to a shard's primary that has {@code CLIENT TRACKING} enabled. Near (in-process) caches read through it
- * and receive its invalidations. Thread-safe.
+ * Maintains the link to a shard's primary that has {@code CLIENT TRACKING} enabled. Near caches read through it and receive its
+ * invalidations. Thread-safe.
  *
  * <p>The link exists while there are a near cache and a primary. It follows the {@link PrimaryLane}, which maintains the connection for
  * ordinary commands. A read that cannot use the link is routed normally, and its value is not cached.

@@ -24,9 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Handles the {@code CLIENT TRACKING} link (connection) through which near caches read from a primary. It appends a {@code PTTL} to each
- * read, and an {@code INFO replication} to each batch ({@code PING} if the endpoint reports no replication ID). That last reply, the
- * report, releases the batch's replies and renews the lease: the time for which cached values may be served.
+ * Handles the {@code CLIENT TRACKING} link through which near caches read from a primary. It appends a {@code PTTL} to each read, and an
+ * {@code INFO replication} to each batch ({@code PING} if the endpoint reports no replication ID). That last reply, the report, releases
+ * the batch's replies and renews the lease: the time for which cached values may be served.
  *
  * <p>Confined to the link's event loop, except for {@link #requestHeartbeat} and {@link #endTracking}.
  */

@@ -37,9 +37,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The components that all views (command interfaces with their own consistency settings) of one client share: the routing table, the
- * timeouts and the default policy. It also creates the views' dispatchers, which turn commands into routed calls. Threads and sockets are
- * owned by {@code ClientRuntime}. Thread-safe.
+ * The components that all views of one client share: the routing table, the timeouts and the default policy. It also creates the views'
+ * dispatchers, which turn commands into routed calls. Threads and sockets are owned by {@code ClientRuntime}. Thread-safe.
  */
 public final class ClientCore {
 

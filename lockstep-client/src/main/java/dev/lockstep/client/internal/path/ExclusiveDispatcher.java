@@ -44,8 +44,8 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Dispatches the commands of an exclusive connection: a link (socket) to the primary that one caller borrows, mainly for transactions. No
- * command is executed twice.
+ * Dispatches the commands of an exclusive connection: a link to the primary that one caller borrows, mainly for transactions. No command is
+ * executed twice.
  *
  * <p><b>States.</b> The connection is open until it has a {@link #closeReason} or loses its link. While it is open, it has at most one open
  * {@link Transaction}: QUEUING from MULTI on, then COMMITTING after EXEC, DISCARDED after DISCARD, or REFUSED if the server rejects the
@@ -55,8 +55,8 @@ import org.jspecify.annotations.Nullable;
  * the timer does when a call times out.
  *
  * <p><b>When the link is lost,</b> all pending calls fail, and so do later ones. A transaction without an EXEC fails as not sent. A write
- * that was sent has an unknown outcome, and its connection is fenced (killed on the server), so that it cannot run late. Only a pooled link
- * that fails its validation at first use is replaced, by {@link ExclusiveWriter}.
+ * that was sent has an unknown outcome, and its connection is fenced, so that it cannot run late. Only a pooled link that fails its
+ * validation at first use is replaced, by {@link ExclusiveWriter}.
  */
 public final class ExclusiveDispatcher implements Dispatcher {
 

@@ -23,8 +23,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Writes the calls of one exclusive (single-caller) connection in order. Validates a link (socket) taken from the idle pool, and
- * transparently replaces it if it is unusable.
+ * Writes the calls of one exclusive (single-caller) connection in order. Validates a link taken from the idle pool, and transparently
+ * replaces it if it is unusable.
  */
 final class ExclusiveWriter implements ExclusiveLink.Borrower {
 

@@ -8,10 +8,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records what a command or transaction on an exclusive link has executed. It raises the session's read floor (the lowest replication
- * position that it may read from), and journals writes so that their loss in a failover is detected.
+ * Records what a command or transaction on an exclusive link has executed. It raises the session's read floor, and journals writes so that
+ * their loss in a failover is detected.
  *
- * <p>A mark is a placeholder for the reply's replication position; null if the server is no longer the primary.
+ * <p>The mark of a reply is null if the server is no longer the primary.
  */
 final class ReplyAccounting {
 

@@ -26,12 +26,8 @@ import org.jspecify.annotations.Nullable;
  * Exports and imports session tokens. A token lets a session continue in another request or process without reading older data from a
  * replica.
  *
- * <p>A session has a read floor for each shard: the lowest replication position (replication ID and offset) that it may read
- * from. A token holds these floors as a map from shard label to position. Neither export nor import contacts a cluster shard that the
- * session does not use.
- *
- * <p>A mark is a placeholder for a position, which the primary's next INFO resolves. A lineage is a primary's replication ID with its
- * ancestors. A rollback means that a failover has lost data that the session had seen.
+ * <p>A session has a read floor for each shard. A token holds these floors as a map from shard label to position. Neither export nor import
+ * contacts a cluster shard that the session does not use.
  *
  * @param slotVersion the version of the slot assignment when the session began
  */

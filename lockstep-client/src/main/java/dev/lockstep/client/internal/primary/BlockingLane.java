@@ -25,8 +25,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs blocking commands, such as BLPOP, on a shard's primary. Each gets a pooled link (connection) to itself, so it delays no other call.
- * A link whose call ends without a reply is fenced: killed on the server, so that the command cannot run late. Thread-safe.
+ * Runs blocking commands, such as BLPOP, on a shard's primary. Each gets a pooled link to itself, so it delays no other call. A link whose
+ * call ends without a reply is fenced: killed on the server, so that the command cannot run late. Thread-safe.
  */
 public final class BlockingLane implements CallDestination {
 

@@ -18,8 +18,8 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides whether an unresponsive link (connection) to the primary is half-open, or whether the server is only delaying writes. One
- * instance per link. Thread-safe.
+ * Decides whether an unresponsive link to the primary is half-open, or whether the server is only delaying writes. One instance per link.
+ * Thread-safe.
  */
 final class HalfOpenCheck {
 

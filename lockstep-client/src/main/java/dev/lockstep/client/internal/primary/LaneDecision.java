@@ -3,11 +3,10 @@ package dev.lockstep.client.internal.primary;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A transition of the state machine of {@link PrimaryLane}, the owner of the link (connection) to a shard's primary. A pure function of
- * state and event.
+ * A transition of the state machine of {@link PrimaryLane}, the owner of the link to a shard's primary. A pure function of state and event.
  *
- * <p>The lane holds (queues) calls as soon as it doubts its link. That costs nothing if the primary was only slow. If the primary was dead,
- * a held call can safely go to the next one, while a written call would have an unknown outcome.
+ * <p>The lane holds calls as soon as it doubts its link. That costs nothing if the primary was only slow. If the primary was dead, a held
+ * call can safely go to the next one, while a written call would have an unknown outcome.
  */
 record LaneDecision(State next, Action action) {
 

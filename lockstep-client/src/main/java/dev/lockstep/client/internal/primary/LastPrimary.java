@@ -18,8 +18,7 @@ import org.jspecify.annotations.Nullable;
  * Remembers a shard's last primary while the client's main link (the connection that all ordinary commands share) is down, so that the next
  * link can determine what was lost. Thread-safe.
  *
- * <p>A <em>mark</em> is a placeholder for the replication position (replication ID and offset) of some commands. The next INFO on the link
- * normally resolves it. If the link is lost first, {@link Change#resolveMarks} does so for the next link.
+ * <p>The next INFO on the link normally resolves a mark. If the link is lost first, {@link Change#resolveMarks} does so for the next link.
  *
  * <p>A <em>server ID</em> identifies one uninterrupted term of a process as primary. It is normally the process's {@code run_id}, with a
  * suffix if the process was demoted and promoted again. A server without a run ID gets a generated ID.

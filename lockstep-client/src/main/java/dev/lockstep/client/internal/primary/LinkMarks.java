@@ -12,9 +12,9 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The unresolved marks of one link to a primary, and the schedule of the {@code INFO replication} commands that resolve them. A mark is a
- * placeholder for the replication position of the commands between two INFOs. Any thread may read or raise the demand, ask for eager
- * tracking or request an INFO; the rest is confined to the link's event loop until the link is lost.
+ * The unresolved marks of one link to a primary, and the schedule of the {@code INFO replication} commands that resolve them. Any thread
+ * may read or raise the demand, ask for eager tracking or request an INFO; the rest is confined to the link's event loop until the link is
+ * lost.
  */
 final class LinkMarks {
     /* One INFO costs the server as much as ten GETs, so not every batch gets one. If a call needs its position, a batch gets an INFO:

@@ -14,8 +14,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds out whether the unanswered writes of a lost link (connection) were paused, and so have not run. One instance per link, confined
- * to its event loop.
+ * Finds out whether the unanswered writes of a lost link were paused, and so have not run. One instance per link, confined to its event
+ * loop.
  */
 final class PausedWriteCheck {
     /* In Valkey's coordinated failover, the primary pauses writes and hands over to a replica. A sentinel then kills its clients, so

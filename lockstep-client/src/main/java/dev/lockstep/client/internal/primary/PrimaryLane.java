@@ -33,7 +33,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends calls in order to a shard's primary over one shared link (connection), and holds (queues) them while it has no usable link.
+ * Sends calls in order to a shard's primary over one shared link, and holds them while it has no usable link.
  *
  * <pre>
  * State         Waits for                                   New calls                 Normally then

@@ -8,7 +8,7 @@ import dev.lockstep.topology.ReplicationInfo;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** The callbacks from a {@link PrimaryLane}, which manages the link (connection) to a primary, to its shard. */
+/** The callbacks from a {@link PrimaryLane}, which manages the link to a primary, to its shard. */
 public interface PrimaryLaneOwner extends CallRouter {
     /**
      * Receives the primary's {@code INFO replication}. {@code previous} is the same process's preceding one; null after a change of

@@ -7,7 +7,7 @@ import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
 import java.util.concurrent.TimeUnit;
 
-/** A link (connection) to a shard's primary, together with the handler of its replies. Thread-safe. */
+/** A link to a shard's primary, together with the handler of its replies. Thread-safe. */
 record PrimaryLink(NodeLink link, PrimaryLinkHandler handler, ShardContext shard) {
 
     /** After a coordinated failover, a sentinel needs up to a second to end the paused writes; see {@link PausedWriteCheck}. */

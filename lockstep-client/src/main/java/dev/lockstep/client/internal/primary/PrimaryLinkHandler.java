@@ -27,8 +27,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Handles the shared link (connection) to a primary: processes its replies, detects a demotion, and learns the replication position of each
- * command.
+ * Handles the shared link to a primary: processes its replies, detects a demotion, and learns the replication position of each command.
  *
  * <p>Each command gets the current mark, a placeholder for its position. An {@code INFO replication} at the end of a batch resolves that
  * mark and begins the next. An endpoint without a replication ID, such as a proxy, gets no such INFO; its marks record only a reply's time.

@@ -24,8 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens the shared link (connection) to a shard's primary. It verifies the server against the topology, fences (kills) earlier connections
- * with unanswered writes, fetches the former primary's final replication position, and announces the new primary. Thread-safe.
+ * Opens the shared link to a shard's primary. It verifies the server against the topology, fences (kills) earlier connections with
+ * unanswered writes, fetches the former primary's final replication position, and announces the new primary. Thread-safe.
  */
 final class PrimaryOpener {
 

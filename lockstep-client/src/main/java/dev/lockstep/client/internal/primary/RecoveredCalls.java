@@ -15,7 +15,7 @@ import java.util.Objects;
  *
  * @param toRetry the calls to send again, in order
  * @param outcomeUnknown the calls that must fail, since they may have run
- * @param needsFence whether a write may still run, so that the connection must be fenced (killed on the server)
+ * @param needsFence whether a write may still run, so that the connection must be fenced
  */
 record RecoveredCalls(List<Call> toRetry, List<Call> outcomeUnknown, boolean needsFence) {
 

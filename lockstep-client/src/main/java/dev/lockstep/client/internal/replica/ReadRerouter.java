@@ -10,10 +10,7 @@ import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
-/**
- * Moves reads that are in flight to, or held (queued) for, an unavailable primary to a replica, as soon as one is fresh enough.
- * Thread-safe.
- */
+/** Moves reads that are in flight to, or held for, an unavailable primary to a replica, as soon as one is fresh enough. Thread-safe. */
 final class ReadRerouter {
 
     private static final long INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(10);

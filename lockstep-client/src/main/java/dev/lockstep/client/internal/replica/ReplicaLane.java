@@ -26,8 +26,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Maintains the link (connection) to one replica, sends reads on it, and tracks its replication position. A position is valid only within
- * the lineage: the primary's replication ID and its ancestors. Thread-safe.
+ * Maintains the link to one replica, sends reads on it, and tracks its replication position. A position is valid only within the lineage:
+ * the primary's replication ID and its ancestors. Thread-safe.
  */
 final class ReplicaLane {
 

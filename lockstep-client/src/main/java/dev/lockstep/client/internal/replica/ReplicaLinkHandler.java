@@ -17,9 +17,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Handles the link (connection) to a replica. It brackets each batch of reads with two {@code INFO replication} commands, and decides from
- * their positions whether the replies are fresh enough. Positions must belong to the lineage: the primary's replication ID and
- * its ancestors.
+ * Handles the link to a replica. It brackets each batch of reads with two {@code INFO replication} commands, and decides from their
+ * positions whether the replies are fresh enough. Positions must belong to the lineage: the primary's replication ID and its ancestors.
  *
  * <p>Confined to the link's event loop, except for {@link #latestInfo} and {@link #probe}.
  */

@@ -33,9 +33,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * Routes a shard's reads to a replica that is fresh enough, or else to the primary. Also provides the replicas' offsets for durable writes.
  * Thread-safe.
- *
- * <p>A lane is the managed connection to one server. A mark is a placeholder for a replication position, which the primary's next INFO
- * resolves. The lineage is the primary's replication ID with its ancestors.
  */
 public final class ReplicaRouter {
     /* A session's read needs a replica that has applied all that the session has seen. A replica known to be that far gets the read at
@@ -302,7 +299,7 @@ public final class ReplicaRouter {
 
     /**
      * Sets the position that a replica needs for the read. That is the higher of the position for its consistency level and the shard's
-     * replica floor, which covers slot imports and the last repair (deletion of keys with lost writes).
+     * replica floor, which covers slot imports and the last repair.
      *
      * @return null on success; otherwise the mark that must be resolved first, or {@code PositionMark.UNKNOWN} if there is no mark to wait
      *     for

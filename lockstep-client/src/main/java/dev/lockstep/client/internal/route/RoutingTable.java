@@ -201,7 +201,7 @@ public final class RoutingTable {
         router.onExclusiveRedirect(slot, redirect, from);
     }
 
-    /** Registers a near (in-process) cache, and opens each shard's {@code CLIENT TRACKING} connection if necessary. */
+    /** Registers a near cache, and opens each shard's {@code CLIENT TRACKING} connection if necessary. */
     public void addNearCache(NearCacheRegistry.Listener listener) {
         nearCaches.add(listener);
         updateTrackingLinks();

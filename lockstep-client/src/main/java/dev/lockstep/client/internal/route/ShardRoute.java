@@ -46,9 +46,8 @@ import org.slf4j.LoggerFactory;
 /**
  * Routes calls within one shard, and connects the shard's components. Thread-safe.
  *
- * <p>{@link #submit} chooses a lane (a managed connection): primary, replica, blocking, or tracked for near caches. {@link #completeCall}
- * raises the session's read floor (the lowest replication position that it may read from), journals writes, and waits for replicas if
- * required. A mark is a placeholder for a position, which the primary's next INFO resolves.
+ * <p>{@link #submit} chooses a lane: primary, replica, blocking, or tracked for near caches. {@link #completeCall} raises the session's
+ * read floor, journals writes, and waits for replicas if required.
  */
 public final class ShardRoute implements CallDestination, PrimaryLaneOwner, ReplicaRouter.Owner, TrackedLane.Owner {
 

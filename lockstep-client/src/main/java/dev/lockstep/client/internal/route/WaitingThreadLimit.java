@@ -28,7 +28,7 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
     /** A slow command, a reconnection, a slot move or a switchover stalls calls for less than this. */
     private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
 
-    /** A read that is held (queued for lack of a primary) counts only after this time, in which it may be rerouted to a replica. */
+    /** A read that is held counts only after this time, in which it may be rerouted to a replica. */
     private static final long REROUTE_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
     /** Spaces the inspections out while tens of thousands of asynchronous calls are held. */

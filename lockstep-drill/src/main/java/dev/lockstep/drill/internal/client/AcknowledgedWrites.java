@@ -9,14 +9,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The acknowledged writes to one list or counter in a drill (a fault-injection test), in invocation order, split by whether they were still
- * present at the end. A counter shows only how many increments were lost, so the last increments are taken to be the lost ones.
+ * The acknowledged writes to one list or counter in a drill, in invocation order, split by whether they were still present at the end. A
+ * counter shows only how many increments were lost, so the last increments are taken to be the lost ones.
  */
 record AcknowledgedWrites(Key key, List<RecordedCall> survived, List<RecordedCall> lost) {
 
     /**
      * Returns an entry for each list and counter whose final value could be read. That value reveals the losses, because each element is
-     * pushed once and each counter has one caller. Registers (string keys that are overwritten) are skipped.
+     * pushed once and each counter has one caller. Registers are skipped.
      */
     static List<AcknowledgedWrites> of(ClientHistory history) {
         Map<Integer, List<RecordedCall>> writes = history.calls().stream()

@@ -5,8 +5,8 @@ import java.util.List;
 import java.util.SplittableRandom;
 
 /**
- * The actors (workload threads) of one client, and their roles. Most write and read in their own session, and a quarter share the client's
- * default session. Some only read, either in their own session or within their own staleness bound.
+ * The actors of one client, and their roles. Most write and read in their own session, and a quarter share the client's default session.
+ * Some only read, either in their own session or within their own staleness bound.
  *
  * @param actors the writers first, and among those the ones with the shared session last
  */

@@ -11,8 +11,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The loop of one actor: a workload thread of a drill (a fault-injection test). It calls the Redis client under test at a fixed rate, and
- * records each call so that consistency can be checked afterwards.
+ * The loop of one actor. It calls the Redis client under test at a fixed rate, and records each call so that consistency can be checked
+ * afterwards.
  */
 final class ActorLoop implements Runnable {
     /**
@@ -81,7 +81,7 @@ final class ActorLoop implements Runnable {
     }
 
     /**
-     * Makes and records one call, and returns the session (the scope of read-your-writes) for the next call.
+     * Makes and records one call, and returns the session for the next call.
      *
      * <p>The workload may request a <em>hand-over</em>, which simulates a request that moves to another process. The session is then
      * exported as a token, and the call runs in a new session created from that token.

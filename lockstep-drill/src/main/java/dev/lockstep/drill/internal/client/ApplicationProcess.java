@@ -9,7 +9,7 @@ import dev.lockstep.local.LocalProcess;
 import java.util.List;
 import java.util.function.Supplier;
 
-/** Runs the clients of a drill in a {@link Pod} (a child JVM), so that a fault can freeze them. */
+/** Runs the clients of a drill in a {@link Pod}, so that a fault can freeze them. */
 final class ApplicationProcess implements ClientApplication {
     private final Pod<ClientProgram, CallCount> pod = new Pod<>(1, ClientProgram.class);
     private final Supplier<NodeRoles> roles;

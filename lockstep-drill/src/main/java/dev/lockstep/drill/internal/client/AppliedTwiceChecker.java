@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Checks, in the calls that a drill (a fault-injection test) has recorded, that INCR and RPUSH take effect at most once.
+ * Checks, in the calls that a drill has recorded, that INCR and RPUSH take effect at most once.
  *
  * <p>Each list element is pushed once, so a duplicate in the final list is a violation.
  *

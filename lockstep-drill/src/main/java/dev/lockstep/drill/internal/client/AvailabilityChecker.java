@@ -14,9 +14,9 @@ import java.util.Set;
 /**
  * Checks that, while a shard has no primary, the client still serves the reads for which its replicas are fresh enough. A pure function.
  *
- * <p>A fixed time limit for reads would fail on a stalled machine. Instead, the drill (a fault-injection test) checks the replicas
- * repeatedly over separate connections. A <em>steady series</em> is a long enough run of successful checks without a large gap; it shows
- * that the client had time to serve a read.
+ * <p>A fixed time limit for reads would fail on a stalled machine. Instead, the drill checks the replicas repeatedly over separate
+ * connections. A <em>steady series</em> is a long enough run of successful checks without a large gap; it shows that the client had time to
+ * serve a read.
  *
  * <p>A read is evaluated only if a steady series followed its start, or if it returned a wrong value. An evaluated read is a violation if
  * it failed, returned a wrong value, or had not returned by the last check of the outage.

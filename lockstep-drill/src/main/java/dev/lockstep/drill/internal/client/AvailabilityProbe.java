@@ -230,9 +230,8 @@ final class AvailabilityProbe implements FaultObserver, DrillRunner.Resource {
                     shared.eval("return redis.call('INCR', KEYS[1])", ScriptOutputType.INTEGER, prefix + "counter"));
             spawn(() -> shared.blpop(0.01, prefix + "queue"));
             spawn(this::checkReplicas);
-            // Read an existing and a missing key through three views (command APIs with a read policy). replica()
-            // prefers replicas, and session() uses any node that is fresh enough for the session. any() accepts stale
-            // data.
+            // Read an existing and a missing key through three views. replica() prefers replicas, and session() uses
+            // any node that is fresh enough for the session. any() accepts stale data.
             Map.of(
                             "replica()",
                             client.replica(),

@@ -13,9 +13,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps each fault's time window in a drill (a fault-injection test) open until enough calls have run in it for a conclusive verdict, both
- * in total and on the affected shard. A fixed duration would be too short on a slow machine. A total alone would not suffice, because a
- * shard gets few calls once most of its keys have moved away.
+ * Keeps each fault's time window in a drill open until enough calls have run in it for a conclusive verdict, both in total and on the
+ * affected shard. A fixed duration would be too short on a slow machine. A total alone would not suffice, because a shard gets few calls
+ * once most of its keys have moved away.
  */
 final class CallQuota implements FaultObserver {
 

@@ -49,7 +49,7 @@ interface ClientAdapter extends AutoCloseable {
     /** The client's settings that are not defaults, one line each, without secrets. */
     List<String> settings();
 
-    /** Opens the session of one actor (workload thread). Actors of {@link Actor#SHARED} share one client session. */
+    /** Opens the session of one actor. Actors of {@link Actor#SHARED} share one client session. */
     Session openSession(Actor actor);
 
     /** Classifies a failed call. */

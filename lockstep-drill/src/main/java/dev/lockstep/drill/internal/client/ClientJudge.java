@@ -19,11 +19,10 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Derives the verdict for one Redis client from the calls that a drill (a fault-injection test) has recorded: INVALID if there is a
- * violation, UNKNOWN if there is too little evidence, and VALID otherwise. A pure function.
+ * Derives the verdict for one Redis client from the calls that a drill has recorded: INVALID if there is a violation, UNKNOWN if there is
+ * too little evidence, and VALID otherwise. A pure function.
  *
- * <p>A {@code Promise} is a guarantee of the client, and an {@code Anomaly} is a kind of violation, such as a lost write. The checkers
- * return one {@code Finding} per anomaly, with its violations and the number of items checked ({@code judged}).
+ * <p>The checkers return one {@code Finding} per anomaly, with its violations and the number of items checked ({@code judged}).
  */
 final class ClientJudge {
 

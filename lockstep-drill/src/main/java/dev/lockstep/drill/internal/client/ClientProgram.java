@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** The program that runs the clients of a drill inside a pod (a child JVM that a fault can freeze). */
+/** The program that runs the clients of a drill inside a pod. */
 final class ClientProgram implements PodMain.Program<CallCount> {
 
     /**

@@ -30,8 +30,8 @@ public final class ClientScenario
         implements DrillRunner.Workload, DrillRunner.Faults, DrillRunner.Checkers<DrillResult> {
 
     /**
-     * How long calls continue after the last fault if the clients use an endpoint (one address that simulates a proxy or managed service).
-     * These calls show whether a client has found the new primary.
+     * How long calls continue after the last fault if the clients use an endpoint. These calls show whether a client has found the new
+     * primary.
      */
     private static final Duration POST_FAULT_DURATION = Duration.ofSeconds(2);
 

@@ -11,13 +11,7 @@ import java.util.TreeMap;
 import java.util.function.Predicate;
 import java.util.function.ToLongFunction;
 
-/**
- * Computes the report's counts, latencies and throughput from the client calls that a drill (a fault-injection test) has recorded. Pure
- * functions.
- *
- * <p>A <em>durable</em> write waits for replicas. It is <em>unconfirmed</em> if the primary executed it, but too few replicas confirmed it
- * in time.
- */
+/** Computes the report's counts, latencies and throughput from the client calls that a drill has recorded. Pure functions. */
 final class ClientStatistics {
 
     private ClientStatistics() {}
@@ -35,8 +29,8 @@ final class ClientStatistics {
         }
         // One entry per list or counter, with its acknowledged writes split into surviving and lost writes.
         List<AcknowledgedWrites> writes = AcknowledgedWrites.of(history);
-        // The three sums are: acknowledged writes, lost writes, and writes falsely reported as lost. The final -1
-        // means that the client makes no durable writes (writes that wait for replicas).
+        // The three sums are: acknowledged writes, lost writes, and writes falsely reported as lost. The final -1 means
+        // that the client makes no durable writes.
         return new Figures(
                 history.calls().size(),
                 failures,

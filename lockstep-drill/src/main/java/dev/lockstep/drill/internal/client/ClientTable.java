@@ -16,11 +16,10 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * Builds the result table of a client drill (a fault-injection test), with one column per client, and the notes below it. There is one row
- * for each {@code Anomaly} (kind of consistency violation), followed by statistics.
+ * Builds the result table of a client drill, with one column per client, and the notes below it. There is one row for each {@code Anomaly},
+ * followed by statistics.
  *
  * <p>In a result, {@code judged()} counts the items checked, and {@code notJudged()} lists the guarantees that the client does not support.
- * A <em>rollback</em> is the loss, in a failover, of data that a session had already seen.
  */
 public final class ClientTable {
 

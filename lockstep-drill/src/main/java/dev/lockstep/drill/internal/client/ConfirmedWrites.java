@@ -7,10 +7,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/**
- * An index of the acknowledged writes to each register (a string key that one thread overwrites with increasing numbers), to find what a
- * read at a given time must see.
- */
+/** An index of the acknowledged writes to each register, to find what a read at a given time must see. */
 final class ConfirmedWrites {
     private final ClientHistory history;
     private final LossWindows lossWindows;

@@ -8,7 +8,7 @@ import java.util.List;
 
 /** The clients of a drill, running in the drill's own JVM. */
 final class InProcessClients implements ClientApplication {
-    /** Lockstep, and plain Lettuce as the control (the client for comparison). */
+    /** Lockstep, and plain Lettuce as the control. */
     static final List<ClientAdapter.Connector> DEFAULT_CLIENTS = List.of(LockstepAdapter::new, LettuceAdapter::new);
 
     /** Lockstep, and both ways in which Lettuce connects through Sentinel. */

@@ -31,14 +31,10 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the workload of a drill (a fault-injection test) on the Lockstep client, using only its public API, and records the losses that
- * Lockstep reports.
+ * Runs the workload of a drill on the Lockstep client, using only its public API, and records the losses that Lockstep reports.
  *
  * <ul>
- *   <li>A Lockstep <em>session</em> is the scope of read-your-writes. The unqualified type {@code Session} is the drill's interface for the
- *       calls of one thread.
- *   <li>A <em>view</em> is a command API with a fixed routing, consistency and durability policy.
- *   <li>A <em>rollback</em> is the loss, in a failover, of data that a session has seen.
+ *   <li>The unqualified type {@code Session} is the drill's interface for the calls of one thread.
  *   <li>A <em>hand-over</em> continues a session in a new session object, as when a request moves to another process.
  * </ul>
  */
@@ -100,8 +96,8 @@ final class LockstepAdapter implements ClientAdapter {
                     }
                 })
                 .connect();
-        // An endpoint (a simulated proxy or managed service) may block commands that some guarantees need.
-        // unkeptPromises() lists those guarantees. With direct access to the servers, all guarantees are checked.
+        // An endpoint may block commands that some guarantees need. unkeptPromises() lists those guarantees. With
+        // direct access to the servers, all guarantees are checked.
         this.unsupportedPromises = context.endpoint() == null ? Map.of() : awaitUnsupportedPromises();
         this.sharedNearCache = NearCache.over(client.session(), NEAR_CACHE_SPEC);
     }
@@ -158,8 +154,8 @@ final class LockstepAdapter implements ClientAdapter {
     }
 
     /**
-     * There are three kinds of actors (workload threads): readers with a staleness bound, actors that share the client's default session,
-     * and actors with a dedicated session. Only a dedicated session can be handed over, so the others have a null successor.
+     * There are three kinds of actors: readers with a staleness bound, actors that share the client's default session, and actors with a
+     * dedicated session. Only a dedicated session can be handed over, so the others have a null successor.
      */
     @Override
     public Session openSession(Actor actor) {

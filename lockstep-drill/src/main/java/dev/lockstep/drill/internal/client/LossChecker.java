@@ -17,8 +17,8 @@ import java.util.Optional;
 import java.util.function.Predicate;
 
 /**
- * Checks the calls recorded in a drill (a fault-injection test) for acknowledged writes that were lost. Losses show in the final values of
- * lists and counters, because each element is pushed once and each counter has one caller. The rules are:
+ * Checks the calls recorded in a drill for acknowledged writes that were lost. Losses show in the final values of lists and counters,
+ * because each element is pushed once and each counter has one caller. The rules are:
  *
  * <ul>
  *   <li>A write that all replicas confirmed must survive, unless a fault emptied the primary.

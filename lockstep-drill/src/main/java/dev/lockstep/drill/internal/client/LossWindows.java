@@ -6,8 +6,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * The periods of a drill (a fault-injection test) in which a failover may have lost acknowledged writes. Checkers use them to distinguish
- * data that Redis lost from a client bug. Times are nanoseconds since the drill began.
+ * The periods of a drill in which a failover may have lost acknowledged writes. Checkers use them to distinguish data that Redis lost from
+ * a client bug. Times are nanoseconds since the drill began.
  *
  * <p>Replication is asynchronous, so a new primary holds only a prefix of its predecessor's writes. No server reports where that prefix
  * ends, but the workload's list appends reveal it. Suppose that A, B and C were appended around a failover, and only B is missing. Then

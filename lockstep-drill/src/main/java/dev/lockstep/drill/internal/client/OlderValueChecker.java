@@ -32,8 +32,7 @@ final class OlderValueChecker implements Checker {
                 violations.add(violation(read.returnedNanos(), read.describe(history.key(read)), missedWrite));
             }
         }
-        // Check the final value of each register (a string key overwritten with increasing numbers), as if it were
-        // read after all calls, at time Long.MAX_VALUE.
+        // Check the final value of each register, as if it were read after all calls, at time Long.MAX_VALUE.
         for (Key key : history.keys()) {
             long[] finalValues = history.finalValues().get(key.id());
             if (key.type() != Key.Type.REGISTER || finalValues == null || finalValues[0] == RecordedCall.FOREIGN) {

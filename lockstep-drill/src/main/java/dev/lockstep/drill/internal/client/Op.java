@@ -1,9 +1,6 @@
 package dev.lockstep.drill.internal.client;
 
-/**
- * The operation of one call in the client drill's workload. A <em>register</em> is a string key that a single thread overwrites with
- * increasing sequence numbers.
- */
+/** The operation of one call in the client drill's workload. */
 enum Op {
     /** SET of a register to the next value of its single writer. */
     WRITE,

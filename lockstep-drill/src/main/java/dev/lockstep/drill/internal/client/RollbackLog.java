@@ -5,9 +5,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Attributes rollback reports (notices that data which a session had seen was lost) to actors, the threads of a drill's workload. An actor
- * may use several sessions in turn, and a report to one that it no longer uses does not count. Sessions are compared by identity.
- * Thread-safe.
+ * Attributes rollback reports to actors. An actor may use several sessions in turn, and a report to one that it no longer uses does not
+ * count. Sessions are compared by identity. Thread-safe.
  */
 final class RollbackLog {
     private record Notice(@Nullable Object session, int shard, long atNanos) {}

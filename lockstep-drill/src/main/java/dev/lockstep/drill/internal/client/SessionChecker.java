@@ -13,7 +13,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks read-your-writes and monotonic reads for each client session, in the calls that a drill (a fault-injection test) has recorded.
+ * Checks read-your-writes and monotonic reads for each client session, in the calls that a drill has recorded.
  *
  * <p>Every key has one writer, which writes increasing numbers. The highest number that a session has written or read is its <em>floor</em>
  * for that key: after seeing 7, it must not read 6. The check makes one pass in time order. A floor applies only to reads that began after

@@ -10,8 +10,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Checks that a switchover (a planned change of primary) loses no acknowledged write, durable or not. It checks the list appends that
- * returned while the shard had no other fault. A pause of the application does not count as such a fault.
+ * Checks that a switchover loses no acknowledged write, durable or not. It checks the list appends that returned while the shard had no
+ * other fault. A pause of the application does not count as such a fault.
  */
 final class SwitchoverChecker implements Checker {
     private final List<FaultWindow> faults;

@@ -2,10 +2,7 @@ package dev.lockstep.drill.internal.client;
 
 import java.util.SplittableRandom;
 
-/**
- * Generates the calls of one actor (workload thread) deterministically from a seed. Most calls use <em>registers</em>: string keys that a
- * single actor overwrites with increasing sequence numbers. Not thread-safe.
- */
+/** Generates the calls of one actor deterministically from a seed. Most calls use registers. Not thread-safe. */
 final class Workload {
     private final Actor actor;
     private final ActorGroup actors;

@@ -8,8 +8,8 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys of one client's workload. Each writing thread has some registers (string keys that it overwrites with increasing sequence
- * numbers), a counter and three lists. The names are chosen so that each type is spread over all shards of a cluster.
+ * The keys of one client's workload. Each writing thread has some registers, a counter and three lists. The names are chosen so that each
+ * type is spread over all shards of a cluster.
  */
 final class WorkloadKeys {
     static final int REGISTERS_PER_WRITER = 4;

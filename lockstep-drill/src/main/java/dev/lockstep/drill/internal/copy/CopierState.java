@@ -8,8 +8,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /**
- * The progress that a copier (the child process that runs {@code sync} in a drill) reports, aggregated over the source's shards.
- * {@link SyncProgress} has one {@code Lane} per shard.
+ * The progress that a copier reports, aggregated over the source's shards. {@link SyncProgress} has one {@code Lane} per shard.
  *
  * @param phase the phase of the shard that is furthest behind
  * @param part the fraction of the snapshots that has been copied, from 0 to 1; -1 if their sizes are not known

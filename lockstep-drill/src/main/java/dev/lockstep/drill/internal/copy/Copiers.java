@@ -9,10 +9,7 @@ import java.util.concurrent.atomic.AtomicIntegerArray;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
-/**
- * The copier processes (members) that share a drill's copy, each with its own spool (on-disk buffer). Most drills have only one.
- * Thread-safe.
- */
+/** The members that share a drill's copy, each with its own spool. Most drills have only one. Thread-safe. */
 final class Copiers implements DrillRunner.Resource {
 
     private final List<Copier> all;

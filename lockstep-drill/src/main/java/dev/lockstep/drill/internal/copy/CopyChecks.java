@@ -13,8 +13,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The comparisons of a copy drill, the fault-injection test of copying one Redis deployment to another. They find where source and target
- * differ, and where the target contradicts the ledger (the load generator's record of acknowledged writes). Pure functions.
+ * The comparisons of a copy drill. They find where source and target differ, and where the target contradicts the ledger. Pure functions.
  *
  * <p>A check's result is a {@code Judged}: its name, the number of items checked, the number of violations, and some examples.
  */

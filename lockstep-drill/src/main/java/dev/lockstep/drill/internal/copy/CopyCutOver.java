@@ -26,8 +26,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last step of a copy drill (the fault-injection test of {@code sync}): requests a cut-over (the switch from source to target) while
- * the writer is still writing, performs the operator's steps from docs/guides/migrate.md, and checks how the copier processes exit.
+ * The last step of a copy drill: requests a cut-over while the writer is still writing, performs the operator's steps from
+ * docs/guides/migrate.md, and checks how the copier processes exit.
  *
  * <p>A cut-over stops writes with CLIENT PAUSE. If the source forbids that command, the cut-over must prompt the operator to stop the
  * writers. The drill's writer then only polls, like an idle queue consumer.

@@ -20,9 +20,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Injects and heals the faults of a copy drill: the fault-injection test of {@code sync}, which copies a source Redis deployment to a
- * target. A fault hits the source, the target, or a <em>copier</em> (a child JVM that runs {@code sync}). Copiers that share one copy are
- * called <em>members</em>.
+ * Injects and heals the faults of a copy drill. A fault hits the source, the target, or a copier.
  *
  * <p>A fault's <em>selector</em> is a random number below 1,000. It chooses the victim, and also serves as a random delay in milliseconds
  * or a random size. For a member's fault, it is the member's index.

@@ -32,7 +32,7 @@ final class CopyFaultTable {
         SLOWS_LINKS,
         /** The servers must support atomic slot migration. */
         ATOMIC_MIGRATION,
-        /** The fault targets one member (one of several copier processes), while other faults continue. */
+        /** The fault targets one member, while other faults continue. */
         TARGETS_MEMBER
     }
 

@@ -15,9 +15,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The plan of a copy drill (the fault-injection test of {@code sync}), derived only from its settings: the topologies of source and target,
- * and which fault is injected when. Faults are grouped into {@linkplain #tracks tracks}, which run in parallel. Within a track, each fault
- * waits for recovery from the previous fault.
+ * The plan of a copy drill, derived only from its settings: the topologies of source and target, and which fault is injected when. Faults
+ * are grouped into {@linkplain #tracks tracks}, which run in parallel. Within a track, each fault waits for recovery from the previous
+ * fault.
  *
  * @param distances the round-trip times between the copier process and each side
  * @param restrictions how the source refuses PSYNC; null if it allows PSYNC
@@ -78,10 +78,7 @@ record CopyPlan(
         faults = List.copyOf(faults);
     }
 
-    /**
-     * Plans one of three variants: several copiers (processes that copy the source to the target), a source that refuses PSYNC, or by
-     * default one copier that uses PSYNC.
-     */
+    /** Plans one of three variants: several copiers, a source that refuses PSYNC, or by default one copier that uses PSYNC. */
     static CopyPlan of(CopyDrillSettings settings) {
         SplittableRandom random = new SplittableRandom(settings.seed());
         // Use a separate generator, because an extra draw from the main generator would change the faults of every
@@ -174,7 +171,7 @@ record CopyPlan(
     }
 
     /**
-     * Plans a drill with several members (copier processes that share the copy), in rounds of 20 s.
+     * Plans a drill with several members, in rounds of 20 s.
      *
      * <p>In each round, three members are taken down about 4 s apart, and the last of them is frozen first. These faults overlap, because a
      * replacement waits 10 s for its predecessor's lease to expire. In parallel, a primary of each side is killed, and source slots move

@@ -15,8 +15,8 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The local Redis servers that form either the source or the target of a copy drill (the fault-injection test of {@code sync}, which copies
- * one deployment to another). Starts the servers, optionally with simulated latency, and checks their health.
+ * The local Redis servers that form either the source or the target of a copy drill. Starts the servers, optionally with simulated latency,
+ * and checks their health.
  */
 final class CopySide implements DrillRunner.Resource {
 

@@ -12,9 +12,8 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The source Redis deployment of a copy drill (the fault-injection test of copying it to a target), with the writer that generates its
- * load. A fault can replace both with new instances. Each writer has a <em>ledger</em>: its record of acknowledged writes, against which
- * the target is checked.
+ * The source Redis deployment of a copy drill, with the writer that generates its load. A fault can replace both with new instances. Each
+ * writer has its own ledger.
  */
 final class CopySource implements DrillRunner.Resource {
 
@@ -51,7 +50,7 @@ final class CopySource implements DrillRunner.Resource {
         CopySide side = CopySide.start(
                 "source",
                 kind,
-                // If several copier processes (members) share the copy, a cluster has two shards for each.
+                // If several members share the copy, a cluster has two shards for each.
                 settings.members() > 1 ? 2 * settings.members() : CopySide.DEFAULT_SHARDS,
                 plan.has(Trait.CUTS_LINKS) || plan.has(Trait.SLOWS_LINKS),
                 plan.distances().source(),

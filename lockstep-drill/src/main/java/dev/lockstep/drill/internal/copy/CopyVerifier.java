@@ -18,8 +18,8 @@ import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
- * Checks that the target Redis deployment equals the source at the end of a copy drill (the fault-injection test of {@code sync}). The
- * verdict is INVALID if any check found a violation, UNKNOWN if a check was inconclusive, and VALID otherwise.
+ * Checks that the target Redis deployment equals the source at the end of a copy drill. The verdict is INVALID if any check found a
+ * violation, UNKNOWN if a check was inconclusive, and VALID otherwise.
  */
 final class CopyVerifier {
     /* There are three independent checks: `Verify`, a comparison that reads both sides type by type through Lettuce, and the ledger (the

@@ -8,9 +8,9 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Generates the writes to the source of a copy drill (the fault-injection test of copying one Redis deployment to another),
- * deterministically from a seed. Many writes are non-idempotent, so the target differs if the copy repeats or skips a write. Others span
- * several keys. Every third write comes from {@code SampleLoad}, which imitates a typical application. Not thread-safe.
+ * Generates the writes to the source of a copy drill, deterministically from a seed. Many writes are non-idempotent, so the target differs
+ * if the copy repeats or skips a write. Others span several keys. Every third write comes from {@code SampleLoad}, which imitates a typical
+ * application. Not thread-safe.
  *
  * <p>Keys are divided into groups, and a command combines keys of one group. With hash tags, as in <code>list:{3}:0</code>, they share a
  * slot, as a cluster source requires. Without tags, a cluster target has them in different slots.

@@ -36,9 +36,9 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The load generator of a copy drill, the fault-injection test of copying a source Redis deployment to a target. One thread sends batches
- * of writes to the source, and records in a <em>ledger</em> whether each write was acknowledged, was refused, or has an unknown outcome.
- * The target is later checked against that ledger. A batch ends when all its writes have an outcome.
+ * The load generator of a copy drill. One thread sends batches of writes to the source, and records in a ledger whether each write was
+ * acknowledged, was refused, or has an unknown outcome. The target is later checked against that ledger. A batch ends when all its writes
+ * have an outcome.
  *
  * <p>A source that refuses PSYNC is copied <em>key by key</em> ({@code workload.isKeyByKey()}). Such a drill counts only if the configured
  * write rate is sustained, so the writer then:

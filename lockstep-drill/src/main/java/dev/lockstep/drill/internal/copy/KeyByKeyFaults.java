@@ -13,9 +13,9 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The faults of a copy drill (the fault-injection test of {@code sync}) whose source refuses PSYNC and is copied key by key: broken feeds
- * (the connections on which the copier is notified of changed keys), and FLUSHDB and SWAPDB, which change keys without naming them. Each
- * fault takes a random {@code selector} that chooses a primary, and returns a description of its target.
+ * The faults of a copy drill whose source refuses PSYNC and is copied key by key: broken feeds (the connections on which the copier is
+ * notified of changed keys), and FLUSHDB and SWAPDB, which change keys without naming them. Each fault takes a random {@code selector} that
+ * chooses a primary, and returns a description of its target.
  */
 final class KeyByKeyFaults {
     /* The target must reflect a FLUSHDB or SWAPDB before the next fault. That fault may trigger a scan of all keys, which would hide that

@@ -20,9 +20,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The faults of a copy drill with several members: processes that share one {@code sync} job, each with its own spool (on-disk buffer). A
- * planned fault's {@code selector()} is the index of its member. Each fault returns a description of its target. Several threads may inject
- * faults at once, each into a different member.
+ * The faults of a copy drill with several members. A planned fault's {@code selector()} is the index of its member. Each fault returns a
+ * description of its target. Several threads may inject faults at once, each into a different member.
  */
 final class MemberFaults {
 

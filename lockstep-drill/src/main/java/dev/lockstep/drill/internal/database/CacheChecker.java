@@ -17,8 +17,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the reads of a database cache that a drill (a fault-injection test) has recorded. It finds stale reads, rows that are still stale
- * at the end, and values that were read without having been committed. Times are nanoseconds since the drill's first call.
+ * Checks the reads of a database cache that a drill has recorded. It finds stale reads, rows that are still stale at the end, and values
+ * that were read without having been committed. Times are nanoseconds since the drill's first call.
  *
  * <p>Each commit increments its row's version. A read <em>may</em> see that version once the commit has begun. The cache's guarantee
  * ({@code Promise}) decides from when a read <em>must</em> see it: when the commit returned, when the writer invalidated the cache

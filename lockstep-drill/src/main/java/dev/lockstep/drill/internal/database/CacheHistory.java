@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The recorded reads, commits and failures of one cache in a database drill, from all pods (application processes). Times are nanoseconds
- * since the drill's first call.
+ * The recorded reads, commits and failures of one cache in a database drill, from all pods. Times are nanoseconds since the drill's first
+ * call.
  *
  * @param finalStates the state of each row after all threads had ended; without rows that no pod could read
  * @param overheads the latency that the cache added to each transaction

@@ -23,9 +23,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Derives the verdict and the statistics of one database cache from the reads and commits that a drill (a fault-injection test) has
- * recorded. The verdict is INVALID if the cache broke its <em>promise</em> (its consistency guarantee) or a writer thread never recovered,
- * UNKNOWN if there is too little evidence, and VALID otherwise. A pure function.
+ * Derives the verdict and the statistics of one database cache from the reads and commits that a drill has recorded. The verdict is INVALID
+ * if the cache broke its <em>promise</em> or a writer thread never recovered, UNKNOWN if there is too little evidence, and VALID otherwise.
+ * A pure function.
  *
  * <p>A {@code Finding} holds one kind of violation ({@code what}), its occurrences ({@code found}), and the number of items checked
  * ({@code judged}).

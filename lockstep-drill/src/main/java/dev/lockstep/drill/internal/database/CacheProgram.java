@@ -13,8 +13,8 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A simulated application instance in a database drill (the fault-injection test of database caches). It runs in a <em>pod</em> (a child
- * JVM), and has one {@code CacheRun}, with reader and writer threads, for each cache under test.
+ * A simulated application instance in a database drill. It runs in a pod, and has one {@code CacheRun}, with reader and writer threads, for
+ * each cache under test.
  *
  * <p>The drill calls these methods remotely, in this order: {@code connect}, {@code start}, {@code stopAndDrain}, {@code collectHistories}.
  */

@@ -30,9 +30,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the workload of one cache in one <em>pod</em> (a child JVM that acts as an application instance) of a database drill, the
- * fault-injection test of database caches. Reader threads read rows through the cache, while writer threads update them in the database.
- * All calls are recorded, so that the drill can search them for stale reads.
+ * Runs the workload of one cache in one pod of a database drill. Reader threads read rows through the cache, while writer threads update
+ * them in the database. All calls are recorded, so that the drill can search them for stale reads.
  *
  * <p>The order of calls is {@code addGapProbes}, {@code start}, {@code stop}, {@code drain}, {@code collectHistory}. Resources are released
  * only when the pod exits.

@@ -25,9 +25,7 @@ record CacheUnderTest(
     enum Promise {
         /** From when the commit has returned. */
         SINCE_COMMIT,
-        /**
-         * From when the writer has invalidated the cache. A near (in-process) cache may serve the old value for its lease time beyond that.
-         */
+        /** From when the writer has invalidated the cache. A near cache may serve the old value for its lease time beyond that. */
         SINCE_NOTIFIED,
         /** From when the staleness bound has passed since the commit. */
         AFTER_BOUND;

@@ -19,9 +19,8 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * A writer in a database drill (the fault-injection test of database caches). It updates rows in transactions, calls the cache before and
- * after each commit, and records the times of the commit so that stale reads can be identified. Some transactions simulate a crash just
- * before or after the commit.
+ * A writer in a database drill. It updates rows in transactions, calls the cache before and after each commit, and records the times of the
+ * commit so that stale reads can be identified. Some transactions simulate a crash just before or after the commit.
  *
  * <p>One thread writes. Any thread may fetch the records, which are accurate even while the writer is stuck.
  */
@@ -108,7 +107,7 @@ final class CacheWriter {
 
     /** Returns whether the transaction was committed. */
     private boolean transact(Connection connection, Transaction plan) throws Exception {
-        // Each pod (application process) starts at its own number and steps by the pod count, so IDs are unique.
+        // Each pod starts at its own number and steps by the pod count, so IDs are unique.
         long transactionId = counters.lastTransactionId().addAndGet(DatabaseWorkload.PODS);
         Map<Integer, RowVersion> newVersions =
                 table.update(connection, plan.changed().rows(), transactionId);

@@ -18,9 +18,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Injects the database faults of a drill (a fault-injection test), such as a restart or a switchover. First come the <em>overlapping</em>
- * faults, each planned to coincide with a Redis fault. When all other faults are over, two <em>isolated</em> faults follow, which show how
- * fast the workload's writers recover from a database fault alone.
+ * Injects the database faults of a drill, such as a restart or a switchover. First come the <em>overlapping</em> faults, each planned to
+ * coincide with a Redis fault. When all other faults are over, two <em>isolated</em> faults follow, which show how fast the workload's
+ * writers recover from a database fault alone.
  *
  * <p>The kinds of faults are used round-robin. Each fault runs on its own thread, because the drill's thread must keep handling the Redis
  * faults.

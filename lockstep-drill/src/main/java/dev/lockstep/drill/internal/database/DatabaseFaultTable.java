@@ -8,10 +8,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/**
- * Defines each {@link DatabaseFault}: its description in reports, its target, and how the drill injects and heals it. A <em>pod</em> is a
- * child JVM that uses the caches.
- */
+/** Defines each {@link DatabaseFault}: its description in reports, its target, and how the drill injects and heals it. */
 public final class DatabaseFaultTable {
 
     /** What a fault is injected into. */

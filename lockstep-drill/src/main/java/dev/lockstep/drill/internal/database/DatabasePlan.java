@@ -12,11 +12,9 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The fault schedule of a database drill (the fault-injection test of database caches), derived only from its settings. Faults hit Redis,
- * the database, or a <em>pod</em> (a child JVM that uses the caches).
+ * The fault schedule of a database drill, derived only from its settings. Faults hit Redis, the database, or a pod.
  *
- * <p>The first cut between a pod and Redis tests the <em>gate</em>: a database row that all pods poll. A writer that cannot reach Redis to
- * invalidate a value closes the gate, so that all pods bypass the cache.
+ * <p>The first cut between a pod and Redis tests the gate.
  *
  * @param redisSchedule the Redis faults, which begin after that cut
  * @param databaseFaults the kinds of database faults, used round-robin

@@ -7,8 +7,7 @@ import java.util.TreeSet;
 
 /**
  * Generates the reads, transactions and delays of one thread of a database drill deterministically from a seed. The size of the load is
- * fixed. A <em>pod</em> is a child JVM that uses the caches. The <em>gate</em> is a row in the database that a writer closes when it cannot
- * reach Redis, so that all pods bypass the cache.
+ * fixed.
  */
 final class DatabaseWorkload {
     static final int PODS = 2;

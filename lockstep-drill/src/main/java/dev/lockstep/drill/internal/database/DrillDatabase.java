@@ -27,8 +27,8 @@ import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
- * The database primary and replica of a drill, with Lockstep's tables and the rows of all caches. Each pod (a child JVM that uses the
- * caches) connects through its own route: a proxy address that a fault can cut, or leave pointing at a former primary.
+ * The database primary and replica of a drill, with Lockstep's tables and the rows of all caches. Each pod connects through its own route:
+ * a proxy address that a fault can cut, or leave pointing at a former primary.
  */
 final class DrillDatabase implements DrillRunner.Resource {
     private static final Set<Path> REGISTERED_DRIVER_JARS = new HashSet<>();

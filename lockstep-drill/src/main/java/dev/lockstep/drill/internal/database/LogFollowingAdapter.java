@@ -15,10 +15,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The drill's adapter for Lockstep caches that are invalidated by a follower (a process that reads the database's replication log), so that
- * writers make no cache calls.
- */
+/** The drill's adapter for Lockstep caches that are invalidated by a follower, so that writers make no cache calls. */
 final class LogFollowingAdapter extends ReadThroughAdapter {
 
     /** How long after a commit a read may still return the previous value. Kept short, so that the drill's follower outages outlast it. */

@@ -12,7 +12,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Injects the faults of single pods (child JVMs that use the caches) in a database drill, one at a time, in parallel with the Redis faults.
+ * Injects the faults of single pods in a database drill, one at a time, in parallel with the Redis faults.
  *
  * <p>When one pod is cut off from Redis, its writers cannot invalidate the cache. They must disable the cache through the database and wait
  * before they commit, because the other pod still gets hits. To test this, the other pod runs a <em>read burst</em>: it reads more often

@@ -12,7 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * A network partition between one pod (child JVM) and all Redis servers: the proxies hold back its traffic until the partition is healed.
+ * A network partition between one pod and all Redis servers: the proxies hold back its traffic until the partition is healed.
  *
  * <p>All pods share the proxy of each server, so this class queries the pod for the local ports of its connections. A new connection may
  * carry traffic briefly until it is detected.

@@ -22,11 +22,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Controls the <em>pods</em> of a database drill (the fault-injection test of database caches), and aggregates their results. A pod is a
- * child JVM that acts as an application instance, with reader and writer threads for every cache. Lambdas passed to a pod run in that JVM.
+ * Controls the pods of a database drill, and aggregates their results. Lambdas passed to a pod run in that JVM.
  *
- * <p>Caches are identified by index. The extra index {@code caches.size()} stands for the <em>baseline</em> writers, which use no cache.
- * Not thread-safe, except for {@code wakeWorkers}.
+ * <p>Not thread-safe, except for {@code wakeWorkers}.
  */
 final class Pods implements DrillRunner.Resource {
 

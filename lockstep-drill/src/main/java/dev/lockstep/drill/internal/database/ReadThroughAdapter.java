@@ -24,9 +24,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets a database drill (a fault-injection test) use Lockstep's read-through caches, as an application would. The test rows are split among
- * three caches, one for each {@code CacheKind}: plain, with a near cache, and with refresh-ahead. The {@code Agreement} is their
- * consistency level.
+ * Lets a database drill use Lockstep's read-through caches, as an application would. The test rows are split among three caches, one for
+ * each {@code CacheKind}: plain, with a near cache, and with refresh-ahead. The {@code Agreement} is their consistency level.
  */
 class ReadThroughAdapter implements CacheAdapter {
     private static final long RETRY_DELAY_MILLIS = 20;

@@ -13,14 +13,14 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Computes when the writer threads of a drill (a fault-injection test) had recovered from each database fault. A pure function. These times
- * depend on the machine's load, so they are only reported, and do not affect the verdict.
+ * Computes when the writer threads of a drill had recovered from each database fault. A pure function. These times depend on the machine's
+ * load, so they are only reported, and do not affect the verdict.
  *
  * <p>Writers have <em>resumed</em> when each has completed two transactions since the database accepted writes again. They have
  * <em>recovered</em> when, in addition, no transaction stalls for more than two seconds ({@code RecoveryLimit.NANOS}) until the next fault.
  *
- * <p>Writers with a cache should recover within two seconds of the <em>baseline</em> writers, which use no cache. If another fault
- * intervenes, the two seconds begin when that fault is over. A Redis fault, for example, blocks only the writers with a cache.
+ * <p>Writers with a cache should recover within two seconds of the baseline writers, which use no cache. If another fault intervenes, the
+ * two seconds begin when that fault is over. A Redis fault, for example, blocks only the writers with a cache.
  */
 final class RecoveryChecker {
     static final int REQUIRED_TRANSACTIONS = 2;

@@ -17,17 +17,13 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Executes the fault schedule of a drill (a fault-injection test on local Redis servers). One thread calls {@code tick} every few
- * milliseconds. Each fault passes three steps:
+ * Executes the fault schedule of a drill. One thread calls {@code tick} every few milliseconds. Each fault passes three steps:
  *
  * <ol>
  *   <li>It is <em>injected</em> when it is due and the deployment can tolerate it. For example, a primary is killed.
  *   <li>It is <em>healed</em> when its duration is over and it has taken effect. The node is restarted after the failover.
  *   <li>It is <em>settled</em> when the deployment has recovered, and the workload has made enough Redis calls to expose any damage.
  * </ol>
- *
- * <p>A fault's <em>window</em> is the time from injection to settling. An <em>application pause</em> is a fault that freezes the client
- * JVM.
  */
 public final class FaultLoop {
 

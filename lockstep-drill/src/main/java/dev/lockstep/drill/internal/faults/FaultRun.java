@@ -13,9 +13,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One execution of a fault in a drill (a fault-injection test on local Redis servers). It picks the affected servers, and passes itself to
- * the fault's action from {@code FaultTable}. That action, such as killing {@code server()}, returns the action that heals the fault, such
- * as a restart.
+ * One execution of a fault in a drill. It picks the affected servers, and passes itself to the fault's action from {@code FaultTable}. That
+ * action, such as killing {@code server()}, returns the action that heals the fault, such as a restart.
  */
 final class FaultRun {
 

@@ -18,9 +18,8 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 
 /**
- * Defines each kind of fault that a drill (a fault-injection test) can inject into local Redis servers: its target, its duration, how it is
- * injected and healed, and its traits. A drill's <em>schedule</em> draws faults at random from a seed. A {@code Link} is the proxied
- * network path between two parties, which can be cut or delayed.
+ * Defines each kind of fault that a drill can inject into local Redis servers: its target, its duration, how it is injected and healed, and
+ * its traits. A {@code Link} is the proxied network path between two parties, which can be cut or delayed.
  *
  * <p>To add a fault, add a constant at the end of {@code FaultKind}, and a row in {@code of}. No other source file changes:
  *

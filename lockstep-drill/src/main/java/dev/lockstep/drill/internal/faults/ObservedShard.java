@@ -10,8 +10,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Records the states of one shard's Redis nodes over time, and the changes of primary. A drill (a fault-injection test) uses this record to
- * know what happened without relying on the client under test. A {@code NodeLane} is the timeline of one node's states.
+ * Records the states of one shard's Redis nodes over time, and the changes of primary. A drill uses this record to know what happened
+ * without relying on the client under test.
  *
  * <p>{@code ServerPoller} passes in the result of each {@code INFO replication} poll; this class reads no clock. Thread-safe.
  */

@@ -13,8 +13,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
- * The node roles and failovers that a drill (a fault-injection test) has seen by polling its Redis servers. This class maps each node to
- * its shard, and passes the node's poll results to the {@code ObservedShard} that keeps that shard's history.
+ * The node roles and failovers that a drill has seen by polling its Redis servers. This class maps each node to its shard, and passes the
+ * node's poll results to the {@code ObservedShard} that keeps that shard's history.
  *
  * <p>A node never changes its shard, and a new node belongs to the shard of the primary that it replicates. Thread-safe.
  */

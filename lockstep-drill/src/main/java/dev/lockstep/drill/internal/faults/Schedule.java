@@ -15,8 +15,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The fault schedule of a drill (a fault-injection test on local Redis servers): which faults begin when. It is fixed, or generated
- * deterministically from a seed. Start times are lower bounds, because a fault also waits for recovery from the previous fault.
+ * The fault schedule of a drill: which faults begin when. It is fixed, or generated deterministically from a seed. Start times are lower
+ * bounds, because a fault also waits for recovery from the previous fault.
  *
  * <p>Overlaps are limited, so that the deployment can always recover:
  *
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *       of the data, and leaves a majority of the Sentinels.
  * </ul>
  *
- * <p>A fault's <em>selector</em> is a number that chooses its shard and server. An <em>application pause</em> freezes the client JVM.
+ * <p>A fault's <em>selector</em> is a number that chooses its shard and server.
  *
  * @param length the length of the whole drill, from the first call to the last
  */

@@ -17,7 +17,7 @@ import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /**
- * Polls the Redis servers of a drill (a fault-injection test), to record failovers and to decide when the deployment has recovered.
+ * Polls the Redis servers of a drill, to record failovers and to decide when the deployment has recovered.
  *
  * <p>Every data node is polled for its role about 20 times a second, and {@code ObservedShards} stores the results. The <em>observers</em>
  * (the Sentinels, or all nodes of a cluster) are polled less often for their view of the topology. Each poll loop has its own thread, so a

@@ -6,9 +6,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * The history of slot ownership in a drill (a fault-injection test): the initial owners, and every move since. Checkers use it to decide
- * whether a shard's failover can have affected a key. While a slot moves, its keys may be on either shard, so both count as possible
- * owners.
+ * The history of slot ownership in a drill: the initial owners, and every move since. Checkers use it to decide whether a shard's failover
+ * can have affected a key. While a slot moves, its keys may be on either shard, so both count as possible owners.
  *
  * <p>Shards are numbered from 0. In a deployment of one shard, that shard always owns all slots. Thread-safe.
  */

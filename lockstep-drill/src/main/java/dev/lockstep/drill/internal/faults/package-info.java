@@ -1,6 +1,6 @@
 /**
- * The infrastructure that all drills (fault-injection tests) share: it starts and observes Redis servers and child JVMs, and schedules and
- * injects faults. Start reading at {@code FaultTable} and {@code DrilledServers}.
+ * The infrastructure that all drills share: it starts and observes Redis servers and child JVMs, and schedules and injects faults. Start
+ * reading at {@code DrillRunner}, {@code FaultTable} and {@code DrilledServers}.
  */
 @NullMarked
 package dev.lockstep.drill.internal.faults;

@@ -6,10 +6,7 @@ import dev.lockstep.sync.SyncProgress;
 import java.util.List;
 import java.util.Locale;
 
-/**
- * Renders the timeline of a copy drill (the fault-injection test of copying one Redis deployment to another) as one SVG: the faults, the
- * phase of the copy, its lag, and the write rate.
- */
+/** Renders the timeline of a copy drill as one SVG: the faults, the phase of the copy, its lag, and the write rate. */
 public final class CopyPicture {
     private static final double FAULT_BANDS_TOP = 34;
     private static final double PHASES_TOP = 40;

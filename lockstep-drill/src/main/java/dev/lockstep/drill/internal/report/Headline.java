@@ -10,10 +10,7 @@ import dev.lockstep.topology.internal.Plural;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * Builds the summary sentences of a client drill's report. A <em>control</em> is a client that runs only for comparison. The <em>guard</em>
- * is a start script that keeps a primary from returning empty and wiping its replicas.
- */
+/** Builds the summary sentences of a client drill's report. */
 public final class Headline {
     public static final String EMPTY_PRIMARY_NOTE =
             "The primary restarted empty, and its replicas lost their data by resyncing from it. No client can"

@@ -17,9 +17,9 @@ import java.util.Objects;
 import java.util.function.Function;
 
 /**
- * Builds the report of a drill (a fault-injection test), a self-contained HTML page, by filling the placeholders of the template
- * report.html. The page has a verdict, <em>tiles</em> (boxes with key figures), a timeline, a result table, <em>evidence</em> (collapsible
- * lists of details), and the settings.
+ * Builds the report of a drill, a self-contained HTML page, by filling the placeholders of the template report.html. The page has a
+ * verdict, <em>tiles</em> (boxes with key figures), a timeline, a result table, <em>evidence</em> (collapsible lists of details), and the
+ * settings.
  */
 public final class ReportPage {
 

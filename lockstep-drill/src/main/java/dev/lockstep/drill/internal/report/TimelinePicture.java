@@ -11,8 +11,8 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 
 /**
- * Renders the timeline of a drill (a fault-injection test) as one SVG. Each Redis node has a <em>lane</em>: a horizontal bar that shows its
- * states. Below the lanes, each client or cache has a chart of its calls per time bucket. Faults are vertical bands with a numbered badge.
+ * Renders the timeline of a drill as one SVG. Each Redis node has a <em>lane</em>: a horizontal bar that shows its states. Below the lanes,
+ * each client or cache has a chart of its calls per time bucket. Faults are vertical bands with a numbered badge.
  *
  * <p>The {@code data-} attributes and the cursor line {@code hair} are for the report's script, which shows the values under the pointer.
  */

@@ -40,8 +40,8 @@ import org.slf4j.LoggerFactory;
  * Tracks the shards of a Redis Cluster, based on the slot maps ({@code CLUSTER NODES} replies) of its nodes.
  *
  * <p>Each {@link #poll} merges the latest maps into a {@link SlotDecision} (slot owners and members), groups the nodes into shards, and
- * keeps one probe (a polling connection) per node. The merged map only names each shard's expected primary. The shard's
- * {@link ShardTracker} accepts ("verifies") a primary once that node itself reports the role.
+ * keeps one probe per node. The merged map only names each shard's expected primary. The shard's {@link ShardTracker} accepts ("verifies")
+ * a primary once that node itself reports the role.
  */
 final class ClusterShards implements Shards {
 
@@ -121,8 +121,7 @@ final class ClusterShards implements Shards {
             }
         }
         gate.remember(trackersByShard.values(), List.of());
-        // While no slot has an owner, reconnect to the seeds (the addresses in the URI), which may lead to another
-        // node next time.
+        // While no slot has an owner, reconnect to the seeds, which may lead to another node next time.
         dueNanos = Math.min(
                 dueNanos, nodes.redial(probe -> hasNoSlotOwners() && isSeed(probe) && probe.isReachable(), nowNanos));
         return primaryChanged ? nowNanos : dueNanos;

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * probes, each of which polls one sentinel or data node.
  *
  * <p>A probe's {@code problem()} is null while its server replies normally, and {@code wasAttempted()} is false until its first reply or
- * failure. A seed is an address from the user's URI.
+ * failure.
  *
  * @param rivals where another deployment answers, if it has as many seeds as the first; else empty
  */

@@ -14,8 +14,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Holds one {@link NodeProbe} (a polling connection) per data node of a deployment, and opens and closes them as nodes come and go. It also
- * replaces ("redials") a probe's connection if its address has moved, that is, DNS or a load balancer now routes it to another server.
+ * Holds one {@link NodeProbe} per data node of a deployment, and opens and closes them as nodes come and go. It also replaces ("redials") a
+ * probe's connection if its address has moved, that is, DNS or a load balancer now routes it to another server.
  */
 final class NodeProbes {
 

@@ -11,7 +11,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Moves a standalone client back to its seed (the address in the user's URI) after a failover.
+ * Moves a standalone client back to its seed after a failover.
  *
  * <p>For example, the seed is {@code redis.example}, and the client finds the promoted replica at {@code 10.0.0.2} before DNS is updated.
  * Once the seed leads to that server too, the client must use the seed again, or it would not notice the next DNS change.

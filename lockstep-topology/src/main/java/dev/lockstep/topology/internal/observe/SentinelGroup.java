@@ -31,8 +31,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Discovers and polls all sentinels of one master name, starting from the seeds (the configured addresses), and aggregates their reports.
- * Each sentinel has a probe: a polling connection that keeps its last report. Confined to the topology watcher's thread.
+ * Discovers and polls all sentinels of one master name, starting from the seeds, and aggregates their reports. Each sentinel has a probe: a
+ * polling connection that keeps its last report. Confined to the topology watcher's thread.
  *
  * <p>Sentinels may know one node by a host name or an IP address, so reported addresses are mapped to one canonical address before they are
  * compared.

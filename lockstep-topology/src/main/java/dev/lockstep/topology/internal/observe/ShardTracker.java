@@ -40,8 +40,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Tracks which node is the primary of one shard. It polls the shard's members (data nodes), lets {@link PrimaryDecision} choose the primary
- * from their replies, and logs changes and outages. The caller supplies a probe (a polling connection) per member, and the primaries named
- * by the reporters: sentinels, or the cluster's slot map.
+ * from their replies, and logs changes and outages. The caller supplies a probe per member, and the primaries named by the reporters:
+ * sentinels, or the cluster's slot map.
  *
  * <p>A "seed" is an address from a standalone URI. It may be a DNS name or a load balancer, so two connections to it may reach different
  * server processes, such as an old primary and its successor. Processes are told apart by their run ID, and their data by its replication

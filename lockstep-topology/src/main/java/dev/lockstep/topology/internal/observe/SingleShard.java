@@ -35,9 +35,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Tracks the only shard of a Sentinel group or a standalone deployment.
  *
- * <p>Each {@link #poll} polls the sentinels, if any, keeps one probe (a polling connection) per data node, and lets the
- * {@link ShardTracker} choose ("accept") the primary. Without sentinels it also follows the seeds (the addresses in the user's URI), which
- * DNS or a load balancer may repoint to another server.
+ * <p>Each {@link #poll} polls the sentinels, if any, keeps one probe per data node, and lets the {@link ShardTracker} choose ("accept") the
+ * primary. Without sentinels it also follows the seeds, which DNS or a load balancer may repoint to another server.
  *
  * <p>A node with several addresses is tracked under one <em>canonical</em> address; the others are <em>aliases</em>. A <em>hidden</em>
  * replica is listed by the primary, but this process has never reached it, as is common with managed services.

@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The state and logic of a {@link TopologyWatcher}, without its thread. Each cycle polls the servers, decides on the primaries, and
- * publishes a {@link Topology}. Topology version 0 means that no primary has been verified (has itself confirmed its role) yet.
+ * publishes a {@link Topology}. Topology version 0 means that no primary has been verified yet.
  *
  * <p>Callers speed up detection with two kinds of report. A <em>suspect</em> is a node that may have failed or changed. A <em>mismatch</em>
  * is a new connection that reached another server than the topology has at that address, as after a DNS change.

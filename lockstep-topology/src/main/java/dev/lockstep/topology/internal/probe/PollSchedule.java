@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * Determines how often a {@code TopologyWatcher} polls the servers, and what it fetches. Tools, application clients and monitors each have
  * their own trade-off between noticing a failover early and loading the servers.
  *
- * <p>The watcher has one probe (a polling connection) per server. A <em>full cycle</em> sends the polls that are due, chooses the primaries
- * from the replies so far, and publishes the topology. A <em>slot map</em> is a node's reply to {@code CLUSTER NODES}.
+ * <p>The watcher has one probe per server. A <em>full cycle</em> sends the polls that are due, chooses the primaries from the replies so
+ * far, and publishes the topology.
  *
  * <p>No method blocks. Times are readings of the watcher's nanosecond clock. Confined to the watcher's thread, unless noted.
  */

@@ -32,8 +32,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Performs a switchover (a planned change of primary, without data loss) of one Redis Cluster shard. It checks the preconditions, sends
- * {@code CLUSTER FAILOVER} to the replica, and waits for the result.
+ * Performs a switchover of one Redis Cluster shard. It checks the preconditions, sends {@code CLUSTER FAILOVER} to the replica, and waits
+ * for the result.
  */
 final class ClusterSwitchover {
     /* With CLUSTER FAILOVER (no FORCE or TAKEOVER), the primary pauses writes, the replica catches up, and the other primaries vote for it.

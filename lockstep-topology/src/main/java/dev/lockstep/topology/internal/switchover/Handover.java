@@ -21,8 +21,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The critical section of a Sentinel switchover (a planned change of primary), during which no node accepts writes. It pauses writes until
- * a replica has all of them and has been promoted, so that no acknowledged write is lost.
+ * The critical section of a Sentinel switchover, during which no node accepts writes. It pauses writes until a replica has all of them and
+ * has been promoted, so that no acknowledged write is lost.
  *
  * <p>The candidates are the replicas that the sentinel might promote.
  */

@@ -15,7 +15,7 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state of a Sentinel group, read just before a switchover (a planned change of primary). Immutable.
+ * The state of a Sentinel group, read just before a switchover. Immutable.
  *
  * @param name the Sentinel master name
  * @param primary the verified primary

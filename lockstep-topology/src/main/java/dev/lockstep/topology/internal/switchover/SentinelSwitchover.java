@@ -31,8 +31,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Performs a switchover (a planned change of primary, without data loss) of a Sentinel group. {@code SENTINEL FAILOVER} alone can lose
- * writes, and cannot be told which replica to promote.
+ * Performs a switchover of a Sentinel group. {@code SENTINEL FAILOVER} alone can lose writes, and cannot be told which replica to promote.
  *
  * <p>This class does the checks, the preparation and the cleanup. {@link Handover} pauses writes, waits for the replicas to catch up, and
  * triggers the failover.

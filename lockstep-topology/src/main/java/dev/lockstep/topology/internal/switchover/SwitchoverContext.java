@@ -23,8 +23,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs one switchover (a planned change of primary), and provides what its steps share: connections, clock, progress messages and
- * cancellation.
+ * Runs one switchover, and provides what its steps share: connections, clock, progress messages and cancellation.
  *
  * <p>The switchover has its own thread, so that an interrupt of the caller cannot cut short the restoring of settings.
  */

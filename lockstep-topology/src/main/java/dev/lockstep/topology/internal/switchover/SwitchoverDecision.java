@@ -18,7 +18,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides from a snapshot of a Sentinel group whether a switchover (a planned change of primary) is safe now, and plans it. Does no I/O.
+ * Decides from a snapshot of a Sentinel group whether a switchover is safe now, and plans it. Does no I/O.
  *
  * @param sentinel the sentinel that gets SENTINEL FAILOVER
  * @param candidates the replicas that a sentinel might promote; all must have caught up before the failover

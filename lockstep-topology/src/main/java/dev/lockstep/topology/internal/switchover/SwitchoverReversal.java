@@ -10,8 +10,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reverses a switchover (a planned change of primary) after which some nodes cannot replicate from the new primary, if that loses no
- * writes.
+ * Reverses a switchover after which some nodes cannot replicate from the new primary, if that loses no writes.
  *
  * @param unableToFollow the nodes that cannot replicate from the new primary
  */

@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 
-/** A stack of actions that revert the temporary server changes of a switchover (a planned change of primary). */
+/** A stack of actions that revert the temporary server changes of a switchover. */
 final class UndoLog {
 
     private static final Duration RETRY_TIMEOUT = Duration.ofSeconds(3);

@@ -15,8 +15,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * A notification that a finding (a detected problem) has appeared or ended, or that an event such as a failover has happened. Serialized as
- * JSON.
+ * A notification that a finding has appeared or ended, or that an event such as a failover has happened. Serialized as JSON.
  *
  * @param status {@code firing} or {@code resolved}, as in Prometheus; or {@code event}, which is never resolved
  * @param name the monitored deployment, copy or backup

@@ -30,9 +30,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Turns changes of findings (detected problems) and events into alarms, logs them, and delivers them. Each receiver has an {@code Outbox},
- * a queue that remembers which findings the receiver knows, and schedules retries. A "name" identifies a monitored deployment, sync job or
- * backup.
+ * Turns changes of findings and events into alarms, logs them, and delivers them. Each receiver has an {@code Outbox}, a queue that
+ * remembers which findings the receiver knows, and schedules retries. A "name" identifies a monitored deployment, sync job or backup.
  *
  * <p>Commands and plain webhooks ("JSON receivers") get every finding at once. For chat and paging services, a {@code FailoverAlarmGrouper}
  * delays ("holds") the findings that accompany a failover, and replaces them with one alarm.

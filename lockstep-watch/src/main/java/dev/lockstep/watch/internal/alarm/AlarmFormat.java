@@ -144,8 +144,7 @@ enum AlarmFormat {
     }
 
     /**
-     * Builds the PagerDuty request that triggers or resolves an incident. Alarms about the same finding (detected problem) share a
-     * deduplication key.
+     * Builds the PagerDuty request that triggers or resolves an incident. Alarms about the same finding share a deduplication key.
      *
      * @param forceResolve whether to resolve the incident even for a one-time event, which has no resolved alarm
      */

@@ -17,8 +17,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reduces a failover in one deployment to a single alarm. A failover causes several <em>findings</em> (detected problems), such as
- * "no-primary" and "replica-down", before the <em>event</em> that records the failover itself is available.
+ * Reduces a failover in one deployment to a single alarm. A failover causes several findings, such as "no-primary" and "replica-down",
+ * before the <em>event</em> that records the failover itself is available.
  *
  * <p>This class holds such findings back. If a finding ends and an event explains it, only the event raises an alarm. If the finding
  * outlasts its hold time, or no event explains it, it is released ("told") to the receivers late, even if it has ended meanwhile.

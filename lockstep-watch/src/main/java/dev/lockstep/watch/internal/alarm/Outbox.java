@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
  * The alarm queue of one receiver (a webhook or command). It decides which message is next, with batching, backoff and retries, but does no
  * I/O.
  *
- * <p>An alarm is <em>firing</em> when a finding (a detected problem) appears, and <em>resolved</em> when it ends; both have the same
- * {@code dedupKey()}. An <em>event</em> alarm, such as a failover, is never resolved.
+ * <p>An alarm is <em>firing</em> when a finding appears, and <em>resolved</em> when it ends; both have the same {@code dedupKey()}. An
+ * <em>event</em> alarm, such as a failover, is never resolved.
  *
  * <p>Alarms go out in order. If the receiver keeps rejecting an alarm but accepts the next, the rejected alarm is <em>parked</em>: it no
  * longer blocks the queue, and is retried rarely. Shell commands are <em>at-most-once</em> receivers, and are never retried. Firing alarms

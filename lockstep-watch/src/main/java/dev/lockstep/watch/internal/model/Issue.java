@@ -16,7 +16,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An active {@link Finding} (a detected problem), with the time since which it has been active. Serialized as JSON.
+ * An active {@link Finding}, with the time since which it has been active. Serialized as JSON.
  *
  * @param code the rule that found it, such as {@code replica-down}
  * @param severity {@code note}, {@code warn} or {@code error}

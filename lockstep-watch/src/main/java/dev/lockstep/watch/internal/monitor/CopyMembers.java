@@ -17,8 +17,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Combines the states of the members of one copy. A copy is a running {@code lockstep sync} job. It may be split into several processes,
- * its members, which are named "index/count", such as 0/3.
+ * Combines the states of the members of one copy. It may be split into several processes, its members, which are named "index/count", such
+ * as 0/3.
  */
 final class CopyMembers {
 

@@ -22,8 +22,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Derives the findings (problems to report) of one copy, a running {@code lockstep sync} job, from its reported state. A copy may consist
- * of several processes, its members.
+ * Derives the findings of one copy, a running {@code lockstep sync} job, from its reported state. A copy may consist of several processes,
+ * its members.
  */
 public final class CopyRules {
 
@@ -191,9 +191,7 @@ public final class CopyRules {
         return debounce(findings, previous, nowMillis);
     }
 
-    /**
-     * Converts findings to issues (findings with a start time). A new finding is left out until it has lasted for {@code DEBOUNCE_MILLIS}.
-     */
+    /** Converts findings to issues. A new finding is left out until it has lasted for {@code DEBOUNCE_MILLIS}. */
     private List<Issue> debounce(List<Finding> findings, List<Issue> previous, long nowMillis) {
         firstSeenMillisByCode
                 .keySet()

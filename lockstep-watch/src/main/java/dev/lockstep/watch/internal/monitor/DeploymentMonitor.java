@@ -48,9 +48,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Monitors one Redis deployment: turns each topology update into node states, lag measurements and events, and records them in its {@code
- * History}. It also merges its own findings (detected problems, called issues once they have a start time) with those of the "doctor", the
- * periodic health checks.
+ * Monitors one Redis deployment: turns each topology update into node states, lag measurements and events, and records them in its
+ * {@code History}. It also merges its own findings with those of the "doctor", the periodic health checks.
  *
  * <p>A "hidden" replica is visible only in its primary's INFO. Confined to the thread of {@code Watch}.
  */

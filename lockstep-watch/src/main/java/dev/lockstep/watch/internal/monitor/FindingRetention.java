@@ -17,8 +17,8 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * Carries over the findings (detected problems) that a health check could not evaluate again, for example because their server is
- * unreachable. Otherwise their alarms would be resolved without evidence.
+ * Carries over the findings that a health check could not evaluate again, for example because their server is unreachable. Otherwise their
+ * alarms would be resolved without evidence.
  */
 final class FindingRetention {
 

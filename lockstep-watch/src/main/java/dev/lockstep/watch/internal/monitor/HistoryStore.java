@@ -36,7 +36,7 @@ public final class HistoryStore implements AutoCloseable {
     private static final int MAX_FILE_PREFIX_LENGTH = 40;
 
     /**
-     * The content of a file. It includes the active findings (detected problems), so that a restart does not repeat their alarms.
+     * The content of a file. It includes the active findings, so that a restart does not repeat their alarms.
      *
      * @param present the health checks' findings about the current state
      * @param setUp the health checks' findings about the configuration
