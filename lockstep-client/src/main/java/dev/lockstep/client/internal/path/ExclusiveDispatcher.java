@@ -9,37 +9,23 @@ import dev.lockstep.client.internal.call.CallPolicy;
 import dev.lockstep.client.internal.command.BlockTime;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.EncodedRequest;
-import dev.lockstep.client.internal.command.InternalCommands;
-import dev.lockstep.client.internal.command.Redirect;
-import dev.lockstep.client.internal.history.PositionMark;
 import dev.lockstep.client.internal.lettuce.Dispatcher;
-import dev.lockstep.client.internal.lettuce.ObservedCommand;
 import dev.lockstep.client.internal.path.Transaction.Step;
 import dev.lockstep.client.internal.route.ExclusiveLink;
-import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.RedisCommandTimeoutException;
-import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.CommandWrapper;
 import io.lettuce.core.protocol.RedisCommand;
-import io.netty.buffer.ByteBuf;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.List;
-import java.util.Map;
-import java.util.Objects;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Consumer;
 import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -47,9 +33,8 @@ import org.jspecify.annotations.Nullable;
  * Dispatches the commands of an exclusive connection: a link to the primary that one caller borrows, mainly for transactions. No command is
  * executed twice.
  *
- * <p><b>States.</b> The connection is open until it has a {@link #closeReason} or loses its link. While it is open, it has at most one open
- * {@link Transaction}: QUEUING from MULTI on, then COMMITTING after EXEC, DISCARDED after DISCARD, or REFUSED if the server rejects the
- * MULTI. On close, an idle link returns to the pool if its {@link LinkState} is CLEAN or WATCHING. A busy or DIRTY link is closed.
+ * <p>It refuses commands, tracks the open {@link Transaction}, and closes the connection. Each {@link ExclusiveCall} writes itself and
+ * handles its reply. On close, {@link LinkUse} says whether the link can return to the pool.
  *
  * <p><b>Threads.</b> One caller at a time dispatches. The link's event loop sends, and handles replies and loss. Any thread may close, as
  * the timer does when a call times out.
@@ -60,73 +45,31 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ExclusiveDispatcher implements Dispatcher {
 
-    private static final int TRANSACTION = 1;
-    private static final int REPLY = 2;
+    /** Why the connection was closed. */
+    private sealed interface Closure {
+        record ByCaller() implements Closure {}
 
-    /** A call and its place in a transaction. */
-    private final class Entry implements ExclusiveWriter.Outgoing {
+        /** The primary may have been replaced behind a network partition. */
+        record PrimaryIsolated(String description) implements Closure {}
 
-        final Call call;
-        final Step step;
-
-        /** Null if the step is OUTSIDE. */
-        private final @Nullable Transaction transaction;
-
-        /** Completes when {@code COMMAND INFO} has shown which of the executed commands only read; null if no lookup is needed. */
-        @Nullable
-        CompletableFuture<?> classified;
-
-        Entry(Call call, Step step, @Nullable Transaction transaction) {
-            this.call = call;
-            this.step = step;
-            this.transaction = transaction;
-        }
-
-        Transaction transaction() {
-            return Objects.requireNonNull(transaction);
-        }
-
-        /** The calls that the server executes when it gets this one. */
-        List<Call> executedCalls() {
-            return step == Step.EXEC ? transaction().queuedCalls() : List.of(call);
-        }
-
-        @Override
-        public Call call() {
-            return call;
-        }
-
-        @Override
-        public RedisCommand<?, ?, ?> newAttempt(ExclusiveLink link) {
-            return observe(this, link);
-        }
-
-        @Override
-        public void send(ExclusiveLink link, Consumer<RedisCommand<?, ?, ?>> batch) {
-            write(this, link, batch);
-        }
+        /** The command may still run, and affect later calls unnoticed. */
+        record Unanswered(String command) implements Closure {}
     }
+
+    private static final Closure CLOSED_BY_CALLER = new Closure.ByCaller();
 
     private record Encoded(RedisCommand<?, ?, ?> command, EncodedRequest request) {}
 
     private final ClientCore core;
     private final ExclusiveWriter writer;
     private final int slot;
+    private final LinkUse use = new LinkUse();
+    private final Queue<ExclusiveCall> pending = new ConcurrentLinkedQueue<>();
+    private final ExclusiveCall.Shared shared;
     private volatile CallPolicy policy;
 
-    /** The calls that a loss of the link must fail. Calls that have ended are removed lazily. */
-    private final Queue<Entry> pending = new ConcurrentLinkedQueue<>();
-
-    /**
-     * What the link still waits for: a REPLY for each unanswered call, even one that has timed out, plus TRANSACTION while one is open. In one
-     * value, so that no thread sees the link as idle between the commands of a transaction.
-     */
-    private final AtomicInteger outstanding = new AtomicInteger();
-
-    private final AtomicReference<LinkState> linkState = new AtomicReference<>(LinkState.CLEAN);
-
-    /** The end of the message for calls after the close; null until then. */
-    private final AtomicReference<@Nullable String> closeReason = new AtomicReference<>();
+    /** Null until it is closed. */
+    private final AtomicReference<@Nullable Closure> closure = new AtomicReference<>();
 
     /** Written by the caller. Read once for each step, since a reactive timeout may send DISCARD from another thread. */
     private volatile @Nullable Transaction openTransaction;
@@ -134,15 +77,12 @@ public final class ExclusiveDispatcher implements Dispatcher {
     /** The last command that {@code refusal} has encoded, kept for {@code dispatch}. Confined to the caller. */
     private @Nullable Encoded encoded;
 
-    /** The unanswered {@code COMMAND INFO} lookups, by command name. Confined to the event loop. */
-    private final Map<String, CompletableFuture<CommandLookup.Flags>> lookups = new HashMap<>();
-
     private ExclusiveDispatcher(ClientCore core, ExclusiveConnector.BorrowedLink borrowed, CallPolicy policy) {
         this.core = core;
         this.slot = borrowed.slot();
         this.policy = policy;
-        this.writer =
-                new ExclusiveWriter(core, borrowed, this::failPending, () -> closeReason.get() == null && isIdle());
+        this.writer = new ExclusiveWriter(core, borrowed, this::failPending, () -> closure.get() == null && isIdle());
+        this.shared = new ExclusiveCall.Shared(core, writer, use, slot, pending, new HashMap<>());
     }
 
     /** Waits for a primary within the policy's timeout; see {@link ExclusiveConnector#acquire}. */
@@ -223,19 +163,19 @@ public final class ExclusiveDispatcher implements Dispatcher {
         if (!admit(call, link)) {
             return;
         }
-        Entry entry = advanceTransaction(call);
-        advanceLinkState(call, entry.step);
+        ExclusiveCall entry = advanceTransaction(call);
+        use.onDispatched(call, entry.step());
         addPending(entry);
         if (!call.traits.isRead()) {
             call.fenceIfUnanswered(this::fence);
         }
-        if (entry.step == Step.OUTSIDE) {
+        if (entry.step() == Step.OUTSIDE) {
             core.deadlines.add(call);
         } else {
-            entry.transaction().add(call, entry.step);
+            entry.transaction().add(call, entry.step());
         }
         closeWhenUnanswered(call);
-        writer.add(entry, entry.step == Step.QUEUE);
+        writer.add(entry, entry.step() == Step.QUEUE);
     }
 
     @SuppressWarnings("ReferenceEquality")
@@ -247,33 +187,40 @@ public final class ExclusiveDispatcher implements Dispatcher {
                 : EncodedRequest.of(command);
     }
 
-    /** Counts the call as outstanding, or fails it and returns false. */
+    /** Expects a reply to the call, or fails it and returns false. */
     private boolean admit(Call call, ExclusiveLink link) {
         if (call.failIfWouldDeadlock(link.connection)) {
             markTransactionIncomplete(new RefusedException(
                     call.name() + " was called synchronously on the I/O thread, which would" + " deadlock"));
             return false;
         }
-        if (link.shard.primary.isIsolated()) { // it may have been replaced behind a network partition
-            linkState.set(LinkState.DIRTY);
-            close(" was closed because " + link.shard.waitReason());
+        if (link.shard.primary.isIsolated()) {
+            use.markDirty();
+            close(new Closure.PrimaryIsolated(link.shard.waitReason()));
         }
-        outstanding.addAndGet(REPLY); // before the check, so that close() does not release the link under this call
+        use.expectReply(); // before the check, so that close() does not release the link under this call
         if (isOpen()) {
             return true;
         }
-        outstanding.addAndGet(-REPLY);
-        call.fail(new NotSentException(call.name() + " was not sent: this exclusive connection to "
-                + link.address()
-                + Objects.requireNonNullElse(closeReason.get(), " was lost")
-                + (closeReason.get() == null
-                        ? ". Close it and retry on a new one"
-                        : ". Retry on a new exclusive connection")));
+        use.stopExpectingReply();
+        call.fail(new NotSentException(
+                call.name() + " was not sent: this exclusive connection to " + link.address() + " " + describeEnd()));
         return false;
     }
 
+    private String describeEnd() {
+        String advice = ". Retry on a new exclusive connection";
+        return switch (closure.get()) {
+            case null -> "was lost. Close it and retry on a new one";
+            case Closure.ByCaller() -> "is closed" + advice;
+            case Closure.PrimaryIsolated(String description) -> "was closed because " + description + advice;
+            case Closure.Unanswered(String command) ->
+                "was closed because an earlier " + command + " received no reply" + advice;
+        };
+    }
+
     /** Opens a transaction at MULTI. Ends it at EXEC or DISCARD, or once the server has refused it. */
-    private Entry advanceTransaction(Call call) {
+    private ExclusiveCall advanceTransaction(Call call) {
         Transaction open = openTransaction;
         if (open != null && open.state() == Transaction.State.REFUSED) {
             endTransaction();
@@ -283,9 +230,9 @@ public final class ExclusiveDispatcher implements Dispatcher {
         if (step == Step.BEGIN) {
             open = new Transaction(core.deadlines);
             openTransaction = open;
-            outstanding.updateAndGet(value -> value | TRANSACTION);
+            use.beginTransaction();
         }
-        Entry entry = new Entry(call, step, open);
+        ExclusiveCall entry = new ExclusiveCall(shared, call, step, open);
         if (step == Step.EXEC || step == Step.DISCARD) {
             endTransaction();
         }
@@ -294,24 +241,13 @@ public final class ExclusiveDispatcher implements Dispatcher {
 
     private void endTransaction() {
         openTransaction = null;
-        outstanding.updateAndGet(value -> value & ~TRANSACTION);
+        use.endTransaction();
     }
 
-    private void advanceLinkState(Call call, Step step) {
-        LinkState current = Objects.requireNonNull(linkState.get());
-        LinkState next = current.after(call.command.getType(), step, isStateful(call));
-        if (next != current) {
-            linkState.compareAndSet(current, next); // fails only if another thread has made it DIRTY, which is final
-        }
-    }
-
-    /** Whether the command uses the state of its connection. Shared connections refuse exactly these commands. */
-    private static boolean isStateful(Call call) {
-        return call.traits.refusal() != null;
-    }
-
-    private void addPending(Entry entry) {
-        for (Entry oldest = pending.peek(); oldest != null && oldest.call.isDone(); oldest = pending.peek()) {
+    private void addPending(ExclusiveCall entry) {
+        for (ExclusiveCall oldest = pending.peek();
+                oldest != null && oldest.call().isDone();
+                oldest = pending.peek()) {
             pending.remove(oldest);
         }
         pending.add(entry);
@@ -319,172 +255,24 @@ public final class ExclusiveDispatcher implements Dispatcher {
 
     // On the event loop
 
-    /**
-     * Writes the call. A transaction must run whole or not at all, but the server cannot know of a command that never reached it. So DISCARD
-     * replaces the EXEC of an incomplete transaction.
-     */
-    private void write(Entry entry, ExclusiveLink link, Consumer<RedisCommand<?, ?, ?>> batch) {
-        Call call = entry.call;
-        NotSentException incomplete =
-                entry.step == Step.EXEC ? entry.transaction().incompleteException() : null;
-        if (incomplete != null) {
-            batch.accept(InternalCommands.text(CommandType.DISCARD));
-            skipReply();
-            for (Entry each : pending) {
-                if (each.transaction == entry.transaction) {
-                    each.call.fail(incomplete);
-                }
-            }
-        } else if (!call.markSent(link.address())) {
-            skipReply();
-            if (call.traits.access() == CommandTraits.Access.PREAMBLE) {
-                writer.close(); // later calls must not run without this MULTI, WATCH, SELECT or the like
-            } else if (entry.step.isInside()) {
-                entry.transaction()
-                        .markIncomplete(new NotSentException(
-                                call.name() + " had failed or been cancelled before it could be sent"));
-            }
-        } else if (entry.step.isInside()) {
-            batch.accept(observe(entry, link));
-        } else {
-            // Behind an unanswered command, the PING might have to wait as well.
-            if (outstanding.get() / REPLY == 1 && call.traits.blocks(call.request)) {
-                batch.accept(link.newDeliveryPing());
-            }
-            batch.accept(observe(entry, link));
-            if (link.hasReplicationInfo()) {
-                classify(entry, batch);
-            }
-        }
-    }
-
-    private void skipReply() {
-        linkState.set(LinkState.DIRTY);
-        outstanding.addAndGet(-REPLY);
-    }
-
-    /** Sends COMMAND INFO for unknown commands, to learn whether they write. It follows the call or EXEC, since MULTI would queue it. */
-    private void classify(Entry entry, Consumer<RedisCommand<?, ?, ?>> batch) {
-        List<CompletableFuture<?>> results = new ArrayList<>();
-        for (Call call : entry.executedCalls()) {
-            if (!call.traits.isKnown()) {
-                results.add(core.commandLookup
-                        .flagsOf(call.command.getType(), lookups, batch)
-                        .thenAccept(flags -> flags.applyTo(call)));
-            }
-        }
-        if (!results.isEmpty()) {
-            entry.classified = CompletableFuture.allOf(results.toArray(CompletableFuture<?>[]::new));
-        }
-    }
-
-    /** The command to write for the entry. Its outcome is ignored if the writer has replaced the link meanwhile. */
-    private RedisCommand<?, ?, ?> observe(Entry entry, ExclusiveLink link) {
-        return new ObservedCommand<>(entry.call.command, new ObservedCommand.Sender() {
-            @Override
-            public void answered(ObservedCommand<?, ?, ?> reply) {
-                if (writer.isRejected(link)) {
-                    return;
-                }
-                if (entry.classified == null) {
-                    onReply(entry, reply, link);
-                } else {
-                    entry.classified.thenRun(() -> onReply(entry, reply, link));
-                }
-            }
-
-            @Override
-            public void failed(Throwable reason) {
-                if (entry.step.isInside() && !writer.isRejected(link)) {
-                    entry.transaction().markIncomplete(reason);
-                }
-            }
-
-            @Override
-            public void encode(RedisCommand<?, ?, ?> original, ByteBuf buffer) {
-                entry.call.request.writeTo(buffer);
-            }
-        });
-    }
-
-    private void onReply(Entry entry, ObservedCommand<?, ?, ?> reply, ExclusiveLink link) {
-        Call call = entry.call;
-        boolean inside = entry.step.isInside();
-        boolean mayBeProxy = !link.hasReplicationInfo();
-        String error = call.normalizeError(reply.reply().replyError());
-        if (error != null && LinkState.isDirtyAfter(error, isStateful(call), mayBeProxy)) {
-            linkState.set(LinkState.DIRTY);
-        }
-        outstanding.addAndGet(-REPLY);
-        Redirect redirect = link.shard.context.parseRedirect(error, link.address());
-        if (error == null && !inside && writer.isDemoted(link)) {
-            writer.close(); // the pooled link's server has become a replica, so the reply may be stale
-        } else if (redirect != null) {
-            core.routes.onExclusiveRedirect(slot, redirect, link.shard);
-            call.fail(new NotSentException(
-                    call.name() + " was not executed: its slot is not currently served by " + link.address() + " ("
-                            + redirect.text() + "). Close this exclusive connection and retry on a new one"));
-        } else if (error != null
-                && mayBeProxy
-                && !inside
-                && !call.traits.isRead()
-                && ErrorReplies.isUpstreamFailure(error)) {
-            call.fail(CallFailures.unansweredBehindProxy(call, link.address(), error));
-        } else if (inside && entry.transaction().state() != Transaction.State.REFUSED) {
-            if (error != null) {
-                entry.transaction().onError(call, entry.step);
-            }
-            reply.deliver(); // the command is only queued; the reply to EXEC counts
-        } else {
-            complete(entry, reply, error, link);
-        }
-    }
-
-    /** Records the outcome before the caller gets it, so that the session's later reads see the write. */
-    private void complete(Entry entry, ObservedCommand<?, ?, ?> reply, @Nullable String error, ExclusiveLink link) {
-        Call call = entry.call;
-        ShardRoute shard = link.shard;
-        call.takeFence(); // an answered call needs none
-        PositionMark mark = shard.primary.currentMarkOn(link.identity.serverId());
-        List<Call> executed = entry.executedCalls();
-        ReplyAccounting.record(shard, call, entry.step == Step.EXEC ? executed : null, reply.reply(), mark);
-        if (error == null
-                && link.hasReplicationInfo()
-                && call.isDurable()
-                && executed.stream().anyMatch(Call::isWrite)) {
-            pending.remove(entry); // the write is executed, so a loss of the connection must not fail it
-            shard.expediteConfirmation();
-            shard.groupCommit.awaitConfirmation(call, mark, reply::deliver, core.nowNanos());
-        } else {
-            reply.deliver();
-        }
-    }
-
-    /** Called when the link is lost or closed. */
     private void failPending() {
-        for (Entry entry = pending.poll(); entry != null; entry = pending.poll()) {
-            NodeAddress address = writer.link().address();
-            if (entry.step.isInside() && !entry.transaction().state().mayHaveExecuted()) {
-                entry.call.fail(new NotSentException("The transaction on the exclusive connection to " + address
-                        + " was not executed: the connection was lost before EXEC. It is safe to retry"));
-            } else {
-                entry.call.abort("before the connection was lost", "it was still queued for " + address);
-            }
+        for (ExclusiveCall entry = pending.poll(); entry != null; entry = pending.poll()) {
+            entry.onLinkLost();
         }
     }
 
     // On any thread
 
-    /** Closes the connection if the call ends without a reply. The command may still run, and affect later calls unnoticed. */
+    /** Closes the connection if the call ends without a reply.  */
     private void closeWhenUnanswered(Call call) {
         if (call.command instanceof CompletableFuture<?> future) {
-            future.whenComplete((result, failure) -> {
+            future.whenComplete((_, failure) -> {
                 if (failure instanceof RedisCommandTimeoutException
                         || failure instanceof OutcomeUnknownException
                         || failure instanceof CancellationException) {
-                    linkState.set(LinkState.DIRTY);
+                    use.markDirty();
                     call.runFence();
-                    close(" was closed because an earlier " + call.name() + " received no reply");
+                    close(new Closure.Unanswered(call.name()));
                 }
             });
         }
@@ -492,38 +280,38 @@ public final class ExclusiveDispatcher implements Dispatcher {
 
     /** Kills the connection on the server. Skipped if no reply is missing, since the link may then have another borrower. */
     private void fence() {
-        linkState.set(LinkState.DIRTY);
-        if (outstanding.get() >= REPLY) {
+        use.markDirty();
+        if (use.missingReplies() > 0) {
             ExclusiveLink link = writer.link();
             link.shard.primary.fence(link.identity);
         }
     }
 
     private boolean isIdle() {
-        return outstanding.get() == 0 && pending.stream().allMatch(entry -> entry.call.isDone());
+        return use.isIdle() && pending.stream().allMatch(entry -> entry.call().isDone());
     }
 
     @Override
     public boolean isOpen() {
-        return closeReason.get() == null && writer.isOpen();
+        return closure.get() == null && writer.isOpen();
     }
 
     @Override
     public void close() {
-        if (closeReason.compareAndSet(null, " is closed")) {
+        if (closure.compareAndSet(null, CLOSED_BY_CALLER)) {
             giveUpLink();
         }
     }
 
     /** The reason replaces an earlier one. */
-    private void close(String reason) {
-        if (closeReason.getAndSet(reason) == null) {
+    private void close(Closure reason) {
+        if (closure.getAndSet(reason) == null) {
             giveUpLink();
         }
     }
 
     private void giveUpLink() {
-        LinkState state = isIdle() ? linkState.get() : LinkState.DIRTY;
+        LinkState state = isIdle() ? use.state() : LinkState.DIRTY;
         if (state == LinkState.DIRTY) {
             writer.close();
         } else {
