@@ -56,8 +56,7 @@ final class DatabaseFaultInjector implements AutoCloseable {
         if (runningFault != null) {
             cooldownEndNanos = nowNanos + COOLDOWN_NANOS;
             if (runningFault.isDone()) {
-                // This only records the finished fault; the injector stays usable.
-                close();
+                awaitRunningFault();
             }
         } else if (failureReason == null && nowNanos >= cooldownEndNanos) {
             Overlap next = pendingOverlaps.peek();
@@ -104,7 +103,7 @@ final class DatabaseFaultInjector implements AutoCloseable {
                     row.injectIntoDatabase(context);
                     return new InjectedFault(kind, nowNanos, nanoClock.getAsLong());
                 },
-                task -> new Thread(task, "drill-database-fault").start());
+                Thread.ofPlatform().name("drill-database-fault")::start);
     }
 
     /** The completed faults, for measuring recovery times. Empty if any injection failed, because the times would then be meaningless. */
@@ -121,6 +120,10 @@ final class DatabaseFaultInjector implements AutoCloseable {
     /** Waits for the running fault, which could otherwise start a server after the drill has ended. */
     @Override
     public void close() {
+        awaitRunningFault();
+    }
+
+    private void awaitRunningFault() {
         if (runningFault != null) {
             try {
                 injectedFaults.add(runningFault.join());

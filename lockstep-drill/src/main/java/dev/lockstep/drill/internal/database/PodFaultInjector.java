@@ -41,8 +41,7 @@ final class PodFaultInjector implements AutoCloseable {
         long nowNanos = context.nanoClock().getAsLong();
         if (activeFault != null) {
             if (nowNanos >= activeFault.startNanos() + activeFault.step().durationNanos()) {
-                // This only heals the active fault; the injector stays usable.
-                close();
+                healActiveFault();
             }
         } else if (!pendingSteps.isEmpty() && prepareAndCheckDue(pendingSteps.element(), nowNanos)) {
             PodStep step = pendingSteps.remove();
@@ -74,9 +73,12 @@ final class PodFaultInjector implements AutoCloseable {
         return faults;
     }
 
-    /** Heals the running fault. */
     @Override
     public void close() {
+        healActiveFault();
+    }
+
+    private void healActiveFault() {
         ActiveFault active = activeFault;
         activeFault = null;
         if (active != null) {

@@ -9,6 +9,7 @@ import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.local.LocalServer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.List;
@@ -38,19 +39,28 @@ public final class FaultLoop {
     /** How long a healed fault waits for {@link #CALLS_AFTER_HEALING} before it may settle without them. */
     private static final long MAX_CALL_WAIT_NANOS = 10_000_000_000L;
 
+    private sealed interface Phase {}
+
+    private record Injected() implements Phase {}
+
+    /** @param callCount how many calls had been answered by then */
+    private record Healed(long atNanos, long callCount) implements Phase {}
+
     private static final class ActiveFault {
         final FaultRun run;
         final long startNanos;
-        /** -1 until the fault is healed. */
-        long healedNanos = -1;
+        Phase phase = new Injected();
 
-        long callCountAtHealing;
         /** Whether an observer keeps the window open, because it contains too few calls so far. */
         boolean needsMoreCalls;
 
         ActiveFault(FaultRun run, long startNanos) {
             this.run = run;
             this.startNanos = startNanos;
+        }
+
+        boolean isInjected() {
+            return phase instanceof Injected;
         }
 
         boolean isApplicationPause() {
@@ -67,8 +77,8 @@ public final class FaultLoop {
     private final Deque<Schedule.Step> pendingSteps;
     private final List<ActiveFault> activeFaults = new ArrayList<>();
     private final List<FaultWindow> settledWindows = new ArrayList<>();
-    /** Since when the next step has been due but unable to begin; -1 if it is not blocked. */
-    private long blockedSinceNanos = -1;
+    /** Since when the next step has been due but unable to begin; null if it is not blocked. */
+    private @Nullable Long blockedSinceNanos;
 
     /**
      * When the application was last known to be frozen. It makes no calls while frozen, so {@link #MAX_CALL_WAIT_NANOS} starts no earlier
@@ -101,7 +111,7 @@ public final class FaultLoop {
     /** Injects, heals and settles the faults that are due. Blocks while a server restarts, which takes a fraction of a second. */
     void tick(long nowNanos) {
         injectNextIfDue(nowNanos);
-        if (activeFaults.stream().anyMatch(fault -> fault.isApplicationPause() && fault.healedNanos < 0)) {
+        if (activeFaults.stream().anyMatch(fault -> fault.isApplicationPause() && fault.isInjected())) {
             lastPausedNanos = nowNanos;
         }
         boolean anyCanSettle = false;
@@ -109,19 +119,19 @@ public final class FaultLoop {
         // deployment does not recover from it, within the timeout.
         for (ActiveFault fault : activeFaults) {
             long healAtNanos = fault.startNanos + fault.run.fault().duration().toNanos();
-            if (fault.healedNanos < 0 && nowNanos >= healAtNanos && mayHeal(fault)) {
+            if (fault.isInjected() && nowNanos >= healAtNanos && mayHeal(fault)) {
                 heal(fault, nowNanos);
-            } else if (fault.healedNanos < 0 && nowNanos > healAtNanos + TIMEOUT_NANOS) {
+            } else if (fault.isInjected() && nowNanos > healAtNanos + TIMEOUT_NANOS) {
                 abort("The fault \"" + describe(fault) + "\" did not take effect within "
                         + Formats.timestamp(nowNanos - fault.startNanos));
             }
             FaultWindow windowSoFar = window(fault, nowNanos);
             fault.needsMoreCalls = observers.stream().anyMatch(observer -> observer.needsMoreCalls(windowSoFar));
-            if (fault.healedNanos >= 0
-                    && nowNanos > fault.healedNanos + TIMEOUT_NANOS
+            if (fault.phase instanceof Healed healed
+                    && nowNanos > healed.atNanos() + TIMEOUT_NANOS
                     && !fault.needsMoreCalls
                     && !poller.isHealthy()) {
-                abort("The deployment had not recovered " + Formats.timestamp(nowNanos - fault.healedNanos)
+                abort("The deployment had not recovered " + Formats.timestamp(nowNanos - healed.atNanos())
                         + " after the fault \"" + describe(fault) + "\" ended (" + poller.unhealthyReason() + ")");
             }
             anyCanSettle |= canSettle(fault, nowNanos);
@@ -140,17 +150,17 @@ public final class FaultLoop {
             return fault.run.mayHeal();
         }
         return activeFaults.stream()
-                .filter(other -> other.healedNanos < 0 && other.run.fault().has(Trait.DISRUPTS_PRIMARY))
+                .filter(other -> other.isInjected() && other.run.fault().has(Trait.DISRUPTS_PRIMARY))
                 .allMatch(other -> other.run.mayHeal());
     }
 
     /** Whether the fault is healed, and since then every node was polled and enough calls were made. */
     private boolean canSettle(ActiveFault fault, long nowNanos) {
-        return fault.healedNanos >= 0
+        return fault.phase instanceof Healed(long healedNanos, long callsAtHealing)
                 && !fault.needsMoreCalls
-                && nowNanos > fault.healedNanos + ServerPoller.MAX_POLL_CYCLE_NANOS
-                && (callCount.getAsLong() - fault.callCountAtHealing >= CALLS_AFTER_HEALING
-                        || nowNanos > Math.max(fault.healedNanos, lastPausedNanos) + MAX_CALL_WAIT_NANOS);
+                && nowNanos > healedNanos + ServerPoller.MAX_POLL_CYCLE_NANOS
+                && (callCount.getAsLong() - callsAtHealing >= CALLS_AFTER_HEALING
+                        || nowNanos > Math.max(healedNanos, lastPausedNanos) + MAX_CALL_WAIT_NANOS);
     }
 
     private void injectNextIfDue(long nowNanos) {
@@ -161,7 +171,9 @@ public final class FaultLoop {
         if (!canBegin(step.fault()) || mustWaitForNextStep(step)) {
             boolean awaitsCalls = activeFaults.stream().anyMatch(fault -> fault.needsMoreCalls);
             // Time spent waiting for calls does not count toward the timeout, so it restarts the timer.
-            blockedSinceNanos = blockedSinceNanos < 0 || awaitsCalls ? nowNanos : blockedSinceNanos;
+            if (blockedSinceNanos == null || awaitsCalls) {
+                blockedSinceNanos = nowNanos;
+            }
             if (nowNanos > blockedSinceNanos + TIMEOUT_NANOS) {
                 abort("Cannot inject the fault \"" + step.fault().kind().id()
                         + "\", because the deployment was still unhealthy after "
@@ -170,7 +182,7 @@ public final class FaultLoop {
             return;
         }
         pendingSteps.remove();
-        blockedSinceNanos = -1;
+        blockedSinceNanos = null;
         List<FaultKind> others =
                 activeFaults.stream().map(other -> other.run.fault().kind()).toList();
         int shard = step.fault().shard(observed.shardCount());
@@ -241,9 +253,9 @@ public final class FaultLoop {
         fault.run.heal();
         // For an application pause, read the clock again: checkers need its exact end, and a server restart may have
         // delayed this tick.
-        fault.healedNanos =
+        long healedNanos =
                 Math.max(fault.isApplicationPause() ? context.nanoClock().getAsLong() : nowNanos, fault.startNanos + 1);
-        fault.callCountAtHealing = callCount.getAsLong();
+        fault.phase = new Healed(healedNanos, callCount.getAsLong());
         Throwable failure = fault.run.failure();
         if (failure != null) {
             abort("Cannot inject the fault \"" + describe(fault) + "\": " + failure.getMessage());
@@ -263,7 +275,7 @@ public final class FaultLoop {
     }
 
     private static FaultWindow window(ActiveFault fault, long settledNanos) {
-        long healedNanos = fault.healedNanos < 0 ? settledNanos : fault.healedNanos;
+        long healedNanos = fault.phase instanceof Healed healed ? healed.atNanos() : settledNanos;
         return new FaultWindow(
                 fault.run.fault().kind(),
                 fault.run.targetName(),
@@ -307,7 +319,7 @@ public final class FaultLoop {
 
     void healAll(long nowNanos) {
         for (ActiveFault fault : activeFaults) {
-            if (fault.healedNanos < 0) {
+            if (fault.isInjected()) {
                 heal(fault, nowNanos);
             }
         }
@@ -323,7 +335,7 @@ public final class FaultLoop {
     public List<FaultWindow> windows(long nowNanos) {
         List<FaultWindow> all = new ArrayList<>(settledWindows);
         activeFaults.forEach(fault -> all.add(window(fault, nowNanos)));
-        all.sort((a, b) -> Long.compare(a.fromNanos(), b.fromNanos()));
+        all.sort(Comparator.comparingLong(FaultWindow::fromNanos));
         return all;
     }
 }
