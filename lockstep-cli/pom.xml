@@ -59,11 +59,6 @@
       <artifactId>picocli</artifactId>
     </dependency>
 
-    <dependency>
-      <groupId>org.ow2.asm</groupId>
-      <artifactId>asm</artifactId>
-    </dependency>
-
     <!-- Without jline-terminal-jni: the terminal is asked by stty. -->
     <dependency>
       <groupId>org.jline</groupId>
