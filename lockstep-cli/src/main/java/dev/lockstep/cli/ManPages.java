@@ -51,7 +51,7 @@ record ManPages(String version, LocalDate date) {
                         version,
                         escape(name(command)),
                         escape(summary(command.getCommandSpec().usageMessage().description())),
-                        escape(help.get(0).replaceFirst("^Usage: ", ""))));
+                        escape(help.getFirst().replaceFirst("^Usage: ", ""))));
         for (String line : help.subList(1, help.size())) {
             page.append(toRoff(line));
         }

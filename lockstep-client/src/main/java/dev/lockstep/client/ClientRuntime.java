@@ -123,7 +123,7 @@ final class ClientRuntime {
         core = coreFactory.apply(environment);
         pubSubs = new PubSubConnections(watcher.deployment(), resources, core);
         initialized = true;
-        watcher.addListener((before, after) -> onTopologyChanged(after));
+        watcher.addListener((_, after) -> onTopologyChanged(after));
         onTopologyChanged(watcher.current());
         useReplicasUntilPrimaryVerified();
         // Commands that go to every shard, such as DBSIZE, wait until the shards are discovered. This timer limits

@@ -144,7 +144,7 @@ final class EventPublisher implements Events {
     @Override
     public void onWritesLost(LostWrites lost) {
         counters.writesLost.add(lost.writes().size());
-        List<LostWrites> deferred = lossesByRestartingShard.computeIfPresent(lost.shard(), (shard, losses) -> {
+        List<LostWrites> deferred = lossesByRestartingShard.computeIfPresent(lost.shard(), (_, losses) -> {
             losses.add(lost);
             return losses;
         });

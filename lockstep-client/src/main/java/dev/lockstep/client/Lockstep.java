@@ -353,7 +353,7 @@ public final class Lockstep implements AutoCloseable {
         private @Nullable Duration timeoutWithoutFailover;
         private IntSupplier maxWaitingThreads = Limits.UNLIMITED;
         private boolean shareWaitingLimit = true;
-        private int heldCalls = (int) Math.max(65_536, Math.min(Integer.MAX_VALUE, HEAP_BYTES / 4096));
+        private int heldCalls = Math.clamp(HEAP_BYTES / 4096, 65_536, Integer.MAX_VALUE);
         private long heldBytes = Math.max(64L << 20, HEAP_BYTES / 8);
         private long journalBytes = 16L << 20;
         private Duration maxReplicaWait = Duration.ofMillis(500);

@@ -20,7 +20,7 @@ public final class PartlyFailedException extends RedisException {
     private final transient List<Failure> failures;
 
     public PartlyFailedException(String command, int parts, List<Failure> failures) {
-        super(formatMessage(command, parts, failures), failures.get(0).why());
+        super(formatMessage(command, parts, failures), failures.getFirst().why());
         this.failures = List.copyOf(failures);
         failures.stream().skip(1).forEach(failure -> addSuppressed(failure.why()));
     }
@@ -37,7 +37,7 @@ public final class PartlyFailedException extends RedisException {
                         .collect(Collectors.joining(", "))
                 + (failures.size() > 3 ? " and " + (failures.size() - 3) + " more" : "")
                 + (several ? ". See failures() for all errors. The first of these parts" : ". That part")
-                + " reported \"" + failures.get(0).why().getMessage() + "\"";
+                + " reported \"" + failures.getFirst().why().getMessage() + "\"";
     }
 
     /** The parts that failed, in the order of their first keys. */

@@ -224,7 +224,7 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         // reads again for all of them.
         CompletionStage<@Nullable V> afterOther = otherRead
                 .result
-                .handle((value, failure) -> current(key))
+                .handle((_, _) -> current(key))
                 .thenCompose(cached -> cached == null
                         ? read(key, mapKey, requestedAtNanos)
                         : CompletableFuture.completedFuture(cached.value()));
@@ -302,14 +302,14 @@ public final class TrackedReads<K, V> implements AutoCloseable {
 
     /** Whether the codec decodes the key's bytes to the same key. Otherwise its invalidations would not be recognised. */
     private boolean roundTripsThroughCodec(K key, EncodedRequest request) {
-        return toMapKey(key).equals(decodeMapKey(request.arguments().get(0)));
+        return toMapKey(key).equals(decodeMapKey(request.arguments().getFirst()));
     }
 
     /** Null if the codec cannot decode the key, which then belongs to another near cache. */
     private @Nullable Object decodeMapKey(ByteBuffer key) {
         try {
             return toMapKey(codec.decodeKey(key));
-        } catch (RuntimeException e) {
+        } catch (RuntimeException _) {
             return null;
         }
     }

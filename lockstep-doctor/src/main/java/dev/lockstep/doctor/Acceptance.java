@@ -26,7 +26,7 @@ public record Acceptance(
     /** The name of a deployment to which the user has given none: that of its Sentinel group, or else its first address. */
     public static String nameOf(Deployment deployment) {
         return Objects.requireNonNullElseGet(
-                deployment.primaryName(), () -> deployment.seeds().get(0).toString());
+                deployment.primaryName(), () -> deployment.seeds().getFirst().toString());
     }
 
     /** Throws an {@link IllegalArgumentException} if {@link #name} is set, but is not among these names. */

@@ -56,7 +56,7 @@ final class AvailabilityRules {
             reporter.error(
                     proxyFailure.failedKeys() == EndpointProbe.PROXY_TEST_KEYS
                             ? Location.DEPLOYMENT
-                            : facts.shards().get(0).where(),
+                            : facts.shards().getFirst().where(),
                     Message.of(
                             "doctor.no-primary.proxy",
                             proxyFailure.failedKeys(),
@@ -84,7 +84,7 @@ final class AvailabilityRules {
                                     Message.of("doctor.no-primary.loading", server.where())))
                             .orElse(NoPrimary.describe(shard.shard(), facts.isCluster())),
                     hasNoSlots ? Message.of("doctor.no-primary.no-slots.risk") : NoPrimary.RISK,
-                    loading.map(server -> FixText.of(WriteCheck.LOADING_FIX))
+                    loading.map(_ -> FixText.of(WriteCheck.LOADING_FIX))
                             .or(() -> OutageFixes.forOutage(facts, shard))
                             .orElse(FixText.of(NoPrimary.FIX)));
         }
@@ -299,8 +299,8 @@ final class AvailabilityRules {
         if (byClock.isEmpty()) {
             return;
         }
-        Server first = byClock.get(0);
-        Server last = byClock.get(byClock.size() - 1);
+        Server first = byClock.getFirst();
+        Server last = byClock.getLast();
         long skewMillis = last.clockSkewMillis() - first.clockSkewMillis();
         if (skewMillis >= MAX_CLOCK_SKEW_MILLIS) {
             reporter.warn(

@@ -147,8 +147,8 @@ public record BackupReport(
                     "backup-damaged",
                     folder,
                     others == 0
-                            ? content.damageMessages.get(0)
-                            : Message.of("doctor.backup.damaged.more", content.damageMessages.get(0), others),
+                            ? content.damageMessages.getFirst()
+                            : Message.of("doctor.backup.damaged.more", content.damageMessages.getFirst(), others),
                     Message.of("doctor.backup.damaged.risk"),
                     FixText.of(Message.of("doctor.backup.damaged.fix"))
                             .addCommands("lockstep verify " + RedisCli.quoted(folder))

@@ -62,7 +62,7 @@ final class CertificateRecorder implements NettyCustomizer {
                     ? new Validity(
                             leaf.getNotBefore().toInstant(), leaf.getNotAfter().toInstant())
                     : null;
-        } catch (SSLPeerUnverifiedException e) {
+        } catch (SSLPeerUnverifiedException _) {
             return null; // it showed none
         }
     }

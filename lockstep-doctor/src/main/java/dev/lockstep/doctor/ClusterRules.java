@@ -67,7 +67,7 @@ final class ClusterRules {
                 .flatMap(shard -> shard.nodes())
                 .allMatch(Node::reachable);
         return facts.servers()
-                .filter(server -> allReachable)
+                .filter(_ -> allReachable)
                 .findFirst()
                 .map(server -> FixText.of(Message.of("doctor.slots.fix"))
                         .addOptIn(

@@ -90,7 +90,7 @@ final class EndpointProbe {
                 || (checkedAtNanos != null && nowNanos - checkedAtNanos < INTERVAL_NANOS)) {
             return;
         }
-        Node primary = watcher.current().shards().get(0).primary();
+        Node primary = watcher.current().shards().getFirst().primary();
         // Sample only an address from the user's URI (a seed) whose server can be identified by a run ID or a
         // replication ID.
         if (primary != null
@@ -129,14 +129,14 @@ final class EndpointProbe {
                 connection -> IntStream.range(0, PROXY_TEST_KEYS)
                         .mapToObj(key -> connection.query(
                                 server -> server.pttl("__lockstep__:" + key)
-                                        .handle((none, failure) -> errorOfProxy(failure)),
-                                reason -> ""))
+                                        .handle((_, failure) -> errorOfProxy(failure)),
+                                _ -> ""))
                         .toList()
                         .stream()
                         .map(CompletableFuture::join)
                         .filter(reason -> !reason.isEmpty())
                         .toList());
-        return errors.isEmpty() ? null : new ProxyFailure(errors.size(), errors.get(0));
+        return errors.isEmpty() ? null : new ProxyFailure(errors.size(), errors.getFirst());
     }
 
     /** The error reply if it shows that the proxy could not use a backend; otherwise empty. */
@@ -204,7 +204,7 @@ final class EndpointProbe {
     }
 
     private void reportMoved(NodeAddress address, @Nullable ReplicationInfo reported) {
-        Node before = watcher.current().shards().get(0).primary();
+        Node before = watcher.current().shards().getFirst().primary();
         for (int i = 0; i < MAX_MISMATCHES && isStillPrimary(before); i++) {
             // Tells the watcher that a connection has reached an unexpected server. After enough such reports, the
             // watcher reconnects.
@@ -214,7 +214,7 @@ final class EndpointProbe {
     }
 
     private boolean isStillPrimary(@Nullable Node before) {
-        Node current = watcher.current().shards().get(0).primary();
+        Node current = watcher.current().shards().getFirst().primary();
         return before != null
                 && current != null
                 && before.address().equals(current.address())
@@ -234,7 +234,7 @@ final class EndpointProbe {
                                 connection.query(
                                         server -> AdminConnection.withRetries(
                                                 () -> AdminConnection.dispatchForText(server, "INFO")),
-                                        reason -> ""),
+                                        _ -> ""),
                                 () -> "")
                         .join());
     }
@@ -249,7 +249,7 @@ final class EndpointProbe {
             return action.apply(connection);
         } finally {
             // Wait for the close: the server may be at maxclients.
-            UnreachableFallback.orFallback(watcher, address, connection.close().thenApply(closed -> true), () -> false)
+            UnreachableFallback.orFallback(watcher, address, connection.close().thenApply(_ -> true), () -> false)
                     .completeOnTimeout(false, 1, TimeUnit.SECONDS)
                     .join();
         }

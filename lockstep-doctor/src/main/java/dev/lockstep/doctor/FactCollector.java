@@ -151,7 +151,7 @@ final class FactCollector {
                 .toList();
         return CompletableFuture.allOf(
                         Stream.concat(Stream.of(primary), replicas.stream()).toArray(CompletableFuture[]::new))
-                .thenApply(done -> {
+                .thenApply(_ -> {
                     Server primaryServer = primary.join();
                     List<Server> replicaServers =
                             replicas.stream().map(CompletableFuture::join).toList();
@@ -215,8 +215,8 @@ final class FactCollector {
         Set<String> owners = all.stream()
                 .flatMap(ShardServers::all)
                 .flatMap(server -> Stream.ofNullable(server.slots()))
-                .flatMap(table ->
-                        Stream.ofNullable(table.ownerLine(state.slots().get(0).first())))
+                .flatMap(table -> Stream.ofNullable(
+                        table.ownerLine(state.slots().getFirst().first())))
                 .map(line -> line.address().split("@", 2)[0])
                 .collect(Collectors.toSet());
         return shard.replicas().stream()
@@ -236,7 +236,7 @@ final class FactCollector {
     private @Nullable NodeAddress namedPrimary(List<SentinelView> sentinels) {
         Deployment deployment = watcher.deployment();
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
-            return deployment.seeds().get(0);
+            return deployment.seeds().getFirst();
         }
         Map<NodeAddress, Integer> votes = new HashMap<>();
         for (SentinelView sentinel : sentinels) {
@@ -267,7 +267,7 @@ final class FactCollector {
         if (unreachable.size() != 1) {
             return shard;
         }
-        return withPrimary(shard, unreachable.get(0));
+        return withPrimary(shard, unreachable.getFirst());
     }
 
     /** The same shard, with one of its listed replicas as the primary. */

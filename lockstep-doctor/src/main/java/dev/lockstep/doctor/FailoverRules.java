@@ -156,7 +156,7 @@ final class FailoverRules {
                                     ? replica.settings().is("cluster-replica-no-failover", "yes")
                                     : replica.settings().is("replica-priority", "0"));
             if (nonePromotable) {
-                Server first = shard.replicas().get(0);
+                Server first = shard.replicas().getFirst();
                 String setting = cluster ? "cluster-replica-no-failover" : "replica-priority";
                 String value = cluster ? "no" : "100";
                 reporter.error(
@@ -251,7 +251,7 @@ final class FailoverRules {
             if (hosts.size() == 1 && shard.all().count() > 1) {
                 reporter.warn(
                         shard.where(),
-                        Message.of("doctor.one-host", shard.where().label(), hosts.get(0)),
+                        Message.of("doctor.one-host", shard.where().label(), hosts.getFirst()),
                         Message.of("doctor.one-host.risk"),
                         Message.of("doctor.one-host.fix"));
             }

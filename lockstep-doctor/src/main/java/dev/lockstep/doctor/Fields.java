@@ -30,7 +30,7 @@ record Fields(Map<String, String> values) {
     long number(String name, long defaultValue) {
         try {
             return Long.parseLong(text(name));
-        } catch (NumberFormatException e) {
+        } catch (NumberFormatException _) {
             return defaultValue;
         }
     }

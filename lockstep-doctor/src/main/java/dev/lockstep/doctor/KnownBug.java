@@ -41,7 +41,7 @@ record KnownBug(
             redis("8.6.4", KnownBug::replicates, STALLED_CONNECTIONS_TEXT),
             rareInRedis("8.8.5", LISTPACK_TEXT),
             rareInRedis("8.10.4", LISTPACK_TEXT),
-            rareInValkey("9.1.3", server -> true, LISTPACK_TEXT),
+            rareInValkey("9.1.3", _ -> true, LISTPACK_TEXT),
             rareInValkey("8.0.11", enabled("appendonly"), AOF_TRUNCATION_TEXT),
             rareInValkey("8.0.11", enabled("appendonly"), AOF_SKIPPED_COMMANDS_TEXT),
             rareInValkey("8.1.2", KnownBug::replicates, Message.of("doctor.known-bug.pause-ignored")),
@@ -64,7 +64,7 @@ record KnownBug(
     }
 
     private static KnownBug rareInRedis(String fixedIn, Message description) {
-        return new KnownBug(ServerVersion.parse("redis " + fixedIn), Severity.NOTE, server -> true, false, description);
+        return new KnownBug(ServerVersion.parse("redis " + fixedIn), Severity.NOTE, _ -> true, false, description);
     }
 
     private static KnownBug rareInValkey(String fixedIn, Predicate<Server> affects, Message description) {
@@ -72,8 +72,7 @@ record KnownBug(
     }
 
     private static KnownBug ofSentinels(String product, String fixedIn, Message description) {
-        return new KnownBug(
-                ServerVersion.parse(product + " " + fixedIn), Severity.WARN, server -> false, true, description);
+        return new KnownBug(ServerVersion.parse(product + " " + fixedIn), Severity.WARN, _ -> false, true, description);
     }
 
     private static Predicate<Server> enabled(String name) {

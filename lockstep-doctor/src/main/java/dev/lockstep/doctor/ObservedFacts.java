@@ -131,7 +131,7 @@ record ObservedFacts(
     /** A copy with write rates measured against earlier facts, and only the slot anomalies that both have. */
     ObservedFacts comparedWith(ObservedFacts before) {
         Map<NodeAddress, Server> earlier =
-                before.servers().collect(Collectors.toMap(Server::address, Function.identity(), (one, same) -> one));
+                before.servers().collect(Collectors.toMap(Server::address, Function.identity(), (one, _) -> one));
         return with(
                 server -> Optional.of(
                         server.comparedWith(earlier.get(server.address()), collectedAtNanos - before.collectedAtNanos)),

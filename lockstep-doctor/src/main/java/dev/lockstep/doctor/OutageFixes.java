@@ -75,7 +75,7 @@ final class OutageFixes {
                     Optional<FixText> steps = manualSteps(facts, shard);
                     // A restart is the first thing that an operator tries, so even the summary warns of it.
                     return forecast.map(FailoverForecast::advice)
-                            .or(() -> steps.map(any -> Message.of("doctor.outage.decide")))
+                            .or(() -> steps.map(_ -> Message.of("doctor.outage.decide")))
                             .map(advice -> FixText.of(Message.join(
                                             Separator.PERIOD, advice, Message.of("doctor.failover.restart-caveat")))
                                     .add(steps.orElseGet(FixText::new)));
@@ -101,7 +101,7 @@ final class OutageFixes {
         List<Message> lines = finding.text().fix().split(Separator.LINE).toList();
         FixText steps = lines.stream().skip(1).map(FixText::of).collect(FixText.joining());
         return finding.withFix(
-                FixText.of(Message.join(Separator.PERIOD, lines.get(0), Message.of("doctor.outage.change-later")))
+                FixText.of(Message.join(Separator.PERIOD, lines.getFirst(), Message.of("doctor.outage.change-later")))
                         .addOptIn(Message.of("doctor.outage.may-promote"), steps)
                         .toMessage());
     }

@@ -81,7 +81,7 @@ final class PersistSteps {
         Server server = step.server();
         // Several changes may be alternatives, such as more memory or eviction.
         Message changes = step.changes().size() == 1
-                ? step.changes().get(0)
+                ? step.changes().getFirst()
                 : Message.of("doctor.persist.several", Message.join(Separator.AND, step.changes()));
         if (!hasConfigFile(server)) {
             return Message.of("doctor.persist.start-command", server.where(), changes);

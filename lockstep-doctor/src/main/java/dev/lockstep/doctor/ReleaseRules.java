@@ -80,9 +80,9 @@ final class ReleaseRules {
                     .filter(each -> bug.isPresentIn(each.release()))
                     .forEach(each -> {
                         locations
-                                .computeIfAbsent(each.release(), release -> new LinkedHashSet<>())
+                                .computeIfAbsent(each.release(), _ -> new LinkedHashSet<>())
                                 .add(each.where());
-                        bugs.computeIfAbsent(each.release(), release -> new LinkedHashSet<>())
+                        bugs.computeIfAbsent(each.release(), _ -> new LinkedHashSet<>())
                                 .add(bug);
                     });
         }

@@ -101,7 +101,7 @@ final class ServerInspector {
             CompletableFuture<Map<String, String>> all = CompletableFuture.completedFuture(Map.of());
             for (String name : names) {
                 CompletableFuture<Map<String, String>> one =
-                        server.configGet(name).toCompletableFuture().exceptionally(error -> Map.of());
+                        server.configGet(name).toCompletableFuture().exceptionally(_ -> Map.of());
                 all = all.thenCombine(one, (some, more) -> {
                     Map<String, String> merged = new HashMap<>(some);
                     merged.putAll(more);
@@ -228,12 +228,12 @@ final class ServerInspector {
         CompletableFuture<Fields> clusterInfo = session.run(Query.CLUSTER_INFO, "", RedisAsyncCommands::clusterInfo)
                 .thenApply(Fields::ofInfo);
         CompletableFuture<List<SlotMigration>> migrations = CompletableFuture.allOf(info, clusterInfo)
-                .thenCompose(done -> migrations(node.address(), session, info.join(), clusterInfo.join()));
+                .thenCompose(_ -> migrations(node.address(), session, info.join(), clusterInfo.join()));
         // The earlier INFO sample (Fields.NONE) and the write rate (0) are filled in later, when two samples are
         // compared.
         return CompletableFuture.allOf(
                         settings, usersAndModules, libraries, clockSkewMillis, unknownCommands, slots, migrations)
-                .thenApply(done -> new Server(
+                .thenApply(_ -> new Server(
                         node,
                         cli,
                         new QueryStatus(where, session.errors()),
@@ -308,7 +308,7 @@ final class ServerInspector {
         Set<String> unknownCommands = new HashSet<>(SENTINEL_COMMANDS);
         for (Object known : reply) {
             if (known instanceof List<?> traits && !traits.isEmpty()) {
-                unknownCommands.remove(String.valueOf(traits.get(0)));
+                unknownCommands.remove(String.valueOf(traits.getFirst()));
             }
         }
         return unknownCommands;
@@ -343,7 +343,7 @@ final class ServerInspector {
                 Query.SENTINEL_CKQUORUM,
                 "",
                 sentinel -> AdminConnection.dispatch(sentinel, new StatusOutput<>(UTF8), "SENTINEL", "CKQUORUM", group)
-                        .thenApply(yes -> "")
+                        .thenApply(_ -> "")
                         .exceptionallyCompose(failure -> {
                             String error = ErrorReplies.of(failure);
                             return error != null && ErrorCode.of(error) == ErrorCode.NOQUORUM
@@ -351,7 +351,7 @@ final class ServerInspector {
                                     : CompletableFuture.failedFuture(failure); // which says nothing about the quorum
                         }));
         return CompletableFuture.allOf(info, master, quorumError)
-                .thenApply(done -> new Sentinel(
+                .thenApply(_ -> new Sentinel(
                         view,
                         namedPrimary(view),
                         cli,

@@ -35,7 +35,7 @@ record SlotAnomalies(Map<String, BitSet> migrating, Map<String, BitSet> disputed
             String majorityOwner = majorityOwner(tables, slot);
             for (Map.Entry<String, SlotTable> node : tables.entrySet()) {
                 if (!majorityOwner.equals(String.valueOf(node.getValue().owner(slot)))) {
-                    disputed.computeIfAbsent(node.getKey(), t -> new BitSet()).set(slot, end);
+                    disputed.computeIfAbsent(node.getKey(), _ -> new BitSet()).set(slot, end);
                 }
             }
         }

@@ -3,8 +3,6 @@ package dev.lockstep.doctor;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.ReplicationInfo;
-import java.util.ArrayList;
-import java.util.Collections;
 import java.util.List;
 
 /**
@@ -58,14 +56,13 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
                 facts.sentinels().isEmpty()
                         ? Message.of("doctor.split-brain.choose")
                         : Message.of(
-                                "doctor.split-brain.sentinels", primaries.get(0).where()));
+                                "doctor.split-brain.sentinels",
+                                primaries.getFirst().where()));
         List<Server> withData =
                 primaries.stream().filter(server -> server.keys() > 0).toList();
         // The first server stays the primary, and the sentinels may demote the others at any moment. So these are saved
         // first.
-        List<Server> mostUrgentFirst = new ArrayList<>(withData);
-        Collections.reverse(mostUrgentFirst);
-        for (Server source : mostUrgentFirst) {
+        for (Server source : withData.reversed()) {
             // With the time in its name, a second paste does not overwrite what the first one has saved.
             String file = source.address().toString().replaceAll("[^\\w.-]", "-") + "-$(date +%s).rdb";
             fix.addCommands(source.cliCommand("--rdb " + file));

@@ -83,7 +83,7 @@ final class TlsRules {
                                         cluster
                                                 ? Message.of("doctor.replication-in-clear.cluster")
                                                 : Message.of("doctor.replication-in-clear.replica"),
-                                        unencrypted.get(0).configSetFix(setting, "yes")));
+                                        unencrypted.getFirst().configSetFix(setting, "yes")));
             }
         }
     }

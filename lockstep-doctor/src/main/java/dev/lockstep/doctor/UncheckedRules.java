@@ -82,7 +82,7 @@ final class UncheckedRules {
             // First, the servers at which a required query failed. Servers that are down are skipped, except for the
             // replicas that this rule must query.
             Stream<QueryStatus> replicaStatuses = facts.shards().stream()
-                    .filter(shard -> RULES_QUERYING_REPLICAS.contains(rule.code()))
+                    .filter(_ -> RULES_QUERYING_REPLICAS.contains(rule.code()))
                     .flatMap(shard -> shard.replicas().stream())
                     .map(Server::queryStatus);
             Stream.concat(facts.queryStatusesOfRunning(), replicaStatuses)

@@ -180,7 +180,7 @@ public record CopyResult(
     }
 
     private String firstReason() {
-        return verdict.reasons().isEmpty() ? "" : verdict.reasons().get(0).replaceAll("\\s+", " ");
+        return verdict.reasons().isEmpty() ? "" : verdict.reasons().getFirst().replaceAll("\\s+", " ");
     }
 
     /** A comma-separated list of the faults, each with the phase in which it was injected, such as {@code kill-source@live}. */
@@ -212,7 +212,7 @@ public record CopyResult(
     public String text() {
         StringBuilder text = new StringBuilder(verdict.kind() + "  " + headline() + "\n");
         if (settings.changes() != null && !servers.isEmpty()) {
-            text.append("  ").append(servers.get(0)).append('\n');
+            text.append("  ").append(servers.getFirst()).append('\n');
         }
         text.append("  simulated network latency: ").append(describe(distances)).append('\n');
         struck.forEach(injected -> text.append(String.format(

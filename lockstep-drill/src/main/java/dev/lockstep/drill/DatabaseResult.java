@@ -85,7 +85,7 @@ public record DatabaseResult(
             case INVALID ->
                 "Lockstep's caches violated their consistency guarantees in a drill with " + summary + " ("
                         + String.join("; ", verdict.reasons()) + ").";
-            case UNKNOWN -> "The drill is inconclusive: " + verdict.reasons().get(0) + ".";
+            case UNKNOWN -> "The drill is inconclusive: " + verdict.reasons().getFirst() + ".";
         };
     }
 

@@ -28,6 +28,6 @@ public record DrillResult(
 
     /** The verdict on the client under test. */
     public Verdict verdict() {
-        return clients.get(0).verdict();
+        return clients.getFirst().verdict();
     }
 }

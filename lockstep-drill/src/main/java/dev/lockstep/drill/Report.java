@@ -70,7 +70,8 @@ public final class Report {
     private static String describeSetup(DrillResult result) {
         DrillSettings.Load load = result.settings().load();
         DrillEndpoint endpoint = result.settings().endpoint();
-        return result.servers().get(0) + " · " + result.settings().topology().id()
+        return result.servers().getFirst() + " · "
+                + result.settings().topology().id()
                 + (endpoint == null ? "" : ", simulating " + endpoint.id()) + " · "
                 + (result.settings().isStory() ? "fixed schedule" : "random schedule")
                 + ", seed " + result.settings().seed() + " · " + Formats.seconds(result.lengthNanos()) + " of load · "

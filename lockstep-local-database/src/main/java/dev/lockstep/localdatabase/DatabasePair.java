@@ -202,7 +202,9 @@ public final class DatabasePair implements AutoCloseable {
         if (forwarders.isEmpty()) {
             work.run();
         } else {
-            forwarders.get(0).disconnectDuring(() -> disconnectDuring(forwarders.subList(1, forwarders.size()), work));
+            forwarders
+                    .getFirst()
+                    .disconnectDuring(() -> disconnectDuring(forwarders.subList(1, forwarders.size()), work));
         }
     }
 

@@ -190,7 +190,7 @@ final class MysqlServer extends LocalDatabase {
         if (status.isEmpty()) {
             throw new IllegalArgumentException("The primary has no binary log. Start it with --log-bin.");
         }
-        return status.get(0);
+        return status.getFirst();
     }
 
     private String toDialect(String mariaDbSql) {
@@ -209,7 +209,7 @@ final class MysqlServer extends LocalDatabase {
     @Override
     public void demote() {
         CompletableFuture<?> readOnly = CompletableFuture.runAsync(
-                () -> run("set global read_only = 1"), task -> new Thread(task, "lockstep-read-only").start());
+                () -> run("set global read_only = 1"), Thread.ofPlatform().name("lockstep-read-only")::start);
         // Setting read_only waits for running statements. These may wait for row locks of a transaction whose commit
         // read_only already blocks. Kill slow application queries to break that deadlock.
         workspace.await("read_only to take effect", () -> {
@@ -246,7 +246,7 @@ final class MysqlServer extends LocalDatabase {
         List<String> position = binlogPosition(primary);
         String waitSql =
                 toDialect("select master_pos_wait('%s', %s, 60) >= 0").formatted(position.get(0), position.get(1));
-        if (!run(waitSql).get(0).get(0).equals("1")) {
+        if (!run(waitSql).getFirst().getFirst().equals("1")) {
             throw workspace.failure(
                     "Replication stopped, or the replica did not reach binlog position " + position.get(1) + " of "
                             + position.get(0) + " within 60 s",

@@ -174,7 +174,7 @@ final class PostgresServer extends LocalDatabase {
     @Override
     void awaitCaughtUp(LocalDatabase primary) {
         String position =
-                primary.run("select pg_current_wal_flush_lsn()").get(0).get(0);
+                primary.run("select pg_current_wal_flush_lsn()").getFirst().getFirst();
         String caughtUpSql =
                 "select 1 from pg_stat_wal_receiver where status = 'streaming' and pg_last_wal_replay_lsn() >= '"
                         + position + "'";

@@ -202,7 +202,7 @@ final class ServerWorkspace implements AutoCloseable {
             reaper.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt(); // the shell finishes without us
         }
     }

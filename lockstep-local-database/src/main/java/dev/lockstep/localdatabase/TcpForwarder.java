@@ -74,7 +74,7 @@ final class TcpForwarder implements AutoCloseable {
             try {
                 Socket client = listener.accept();
                 inBackground(() -> relay(client));
-            } catch (IOException e) {
+            } catch (IOException _) {
                 // closed, or the client has given up
             }
         }
@@ -93,7 +93,7 @@ final class TcpForwarder implements AutoCloseable {
             int localPort = server.getLocalPort();
             inBackground(() -> copy(client, server, localPort));
             copy(server, client, localPort);
-        } catch (IOException e) {
+        } catch (IOException _) {
             // the server is down, and the client sees its connection close
         } finally {
             clients.remove(client);
@@ -111,17 +111,15 @@ final class TcpForwarder implements AutoCloseable {
                 }
                 to.getOutputStream().write(buffer, 0, read);
             }
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
-        } catch (IOException e) {
+        } catch (IOException _) {
             // one side is gone, and the other sees its connection end
         }
     }
 
     private static void inBackground(Runnable work) {
-        Thread thread = new Thread(work, "lockstep-database-address");
-        thread.setDaemon(true);
-        thread.start();
+        Thread.ofPlatform().name("lockstep-database-address").daemon().start(work);
     }
 
     /** Open connections end with their servers. */

@@ -48,7 +48,7 @@ final class Cluster {
             first = last + 1;
         }
         for (LocalServer node : nodes.subList(1, nodes.size())) {
-            meet(node, nodes.get(0));
+            meet(node, nodes.getFirst());
         }
         for (LocalServer node : nodes) {
             await(deadline, node + " to discover all other nodes", node, () -> seesAllNodesHealthy(view(node)));
@@ -147,7 +147,7 @@ final class Cluster {
         try {
             node.command(PROBE_TIMEOUT, "CLUSTER", "FORGET", id);
             return true;
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             return false; // the node is frozen, or another node has informed it meanwhile: check again
         }
     }
@@ -283,7 +283,7 @@ final class Cluster {
     private static List<ClusterNode> view(LocalServer node) {
         try {
             return ClusterNode.parseAll(String.valueOf(node.command(PROBE_TIMEOUT, "CLUSTER", "NODES")));
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             return List.of();
         }
     }
@@ -291,7 +291,7 @@ final class Cluster {
     private static Map<String, String> info(LocalServer node) {
         try {
             return LocalServer.parseFields(String.valueOf(node.command(PROBE_TIMEOUT, "CLUSTER", "INFO")));
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             return Map.of();
         }
     }

@@ -61,7 +61,7 @@ final class EndpointRelay implements ProxyConnection {
             upstream = new FrameChannel(SocketChannel.open(), FrameReader.ofReplies(), proxy.selector(), this);
             upstream.connect(server.port());
             session.onServerConnected();
-        } catch (IOException e) {
+        } catch (IOException _) {
             handleServerLoss();
         }
     }
@@ -117,7 +117,7 @@ final class EndpointRelay implements ProxyConnection {
                 pumpUpstream(upstream, buffer);
             }
             client.flush(buffer);
-        } catch (IOException e) {
+        } catch (IOException _) {
             abort(); // the client is gone
             return Long.MAX_VALUE;
         }
@@ -213,7 +213,7 @@ final class EndpointRelay implements ProxyConnection {
             } else if (client.hasInputEnded()) {
                 channel.shutdownOutputIfFlushed();
             }
-        } catch (IOException e) {
+        } catch (IOException _) {
             handleServerLoss();
         }
     }

@@ -135,7 +135,7 @@ final class EndpointRules implements AutoCloseable {
         return port.equals("0")
                 ? port
                 : String.valueOf(unreachablePorts
-                        .computeIfAbsent(port, any -> PortLease.any())
+                        .computeIfAbsent(port, _ -> PortLease.any())
                         .port());
     }
 

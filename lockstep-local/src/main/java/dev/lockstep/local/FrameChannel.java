@@ -127,7 +127,7 @@ final class FrameChannel {
             if (reset) {
                 socket.setOption(StandardSocketOptions.SO_LINGER, 0);
             }
-        } catch (IOException e) {
+        } catch (IOException _) {
             key.cancel(); // already closed
         }
     }

@@ -87,7 +87,7 @@ final class FrameReader {
     private int parseLength(int nextLine) throws ProtocolException {
         try {
             return Integer.parseInt(unread, scanPosition + 1, Math.max(scanPosition + 1, nextLine - 2), 10);
-        } catch (NumberFormatException e) {
+        } catch (NumberFormatException _) {
             throw new ProtocolException("invalid length");
         }
     }

@@ -40,7 +40,8 @@ public final class LocalDeployment implements AutoCloseable {
     private final List<LocalServer> sentinels = new CopyOnWriteArrayList<>();
     private final Sentinels sentinelGroup;
     private final Cluster cluster = new Cluster(dataNodes);
-    private final Thread shutdownHook = new Thread(this::shutDown, "lockstep-local-end");
+    private final Thread shutdownHook =
+            Thread.ofPlatform().name("lockstep-local-end").unstarted(this::shutDown);
     private int lastNodeNumber;
 
     LocalDeployment(LocalRedis settings, ServerBinary binary) {
@@ -176,7 +177,7 @@ public final class LocalDeployment implements AutoCloseable {
 
     /** Returns the URI with *** in place of passwords. */
     public String maskedUri() {
-        return uri(secret -> "***");
+        return uri(_ -> "***");
     }
 
     static String encode(String text) {

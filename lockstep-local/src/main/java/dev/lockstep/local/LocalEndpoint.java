@@ -135,7 +135,7 @@ public final class LocalEndpoint implements AutoCloseable {
                         client,
                         nextServer().port(),
                         new LinkConnection(link, client.socket().getPort(), owningProxy),
-                        bytes -> {},
+                        _ -> {},
                         owningProxy);
     }
 
@@ -160,7 +160,7 @@ public final class LocalEndpoint implements AutoCloseable {
      * the client must also trust {@link LocalDeployment#caFile}.
      */
     public String uri() {
-        LocalServer server = servers.get(0);
+        LocalServer server = servers.getFirst();
         String login = LocalDeployment.loginInUri(server.spec().endpoint().login(), LocalDeployment::encode);
         return (hasTls(server) ? "rediss://" : "redis://") + login + this;
     }
@@ -207,7 +207,7 @@ public final class LocalEndpoint implements AutoCloseable {
                 LocalServer primary = deployment.primary();
                 // add() always returns true; the list only carries the result out of the lambda.
                 return !servers.contains(primary) && newPrimary.add(primary);
-            } catch (LocalRedisException e) {
+            } catch (LocalRedisException _) {
                 return false; // the failover is under way
             }
         });
@@ -217,7 +217,7 @@ public final class LocalEndpoint implements AutoCloseable {
                     + " command(\"REPLICAOF\", \"NO\", \"ONE\").");
         }
         moveTo(newPrimary);
-        return newPrimary.get(0);
+        return newPrimary.getFirst();
     }
 
     /** Resets every open connection. New ones are still accepted. */

@@ -118,9 +118,9 @@ public final class LocalServer {
                 .toList();
         ServerProcess started = ServerProcess.start(reaper, commandLine, spec.folder(), spec.log());
         process = started;
-        var unused = started.onExit().thenRun(() -> onProcessExited(started));
+        var _ = started.onExit().thenRun(() -> onProcessExited(started));
         AtomicReference<String> pingReply = new AtomicReference<>("");
-        boolean ready = deadline.await(() -> !started.isAlive() || isConclusive(pingReply.updateAndGet(a -> ping())));
+        boolean ready = deadline.await(() -> !started.isAlive() || isConclusive(pingReply.updateAndGet(_ -> ping())));
         if (!started.isAlive()) {
             throw new LocalRedisException(
                     this + " exited with code " + started.exitCode() + " during startup:\n" + logTail(LOG_TAIL_LINES));

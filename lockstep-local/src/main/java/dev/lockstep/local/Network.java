@@ -43,7 +43,7 @@ final class Network implements AutoCloseable {
         try (Socket probe = new Socket()) {
             probe.bind(new InetSocketAddress(InetAddress.getByAddress(new byte[] {127, 0, 1, 2}), 0));
             return true;
-        } catch (IOException e) {
+        } catch (IOException _) {
             return false;
         }
     }
@@ -73,7 +73,7 @@ final class Network implements AutoCloseable {
         LinkConnection connection =
                 new LinkConnection(linkOf(server, caller), caller.socket().getPort(), proxy);
         Consumer<ByteBuffer> observer = !replicationOnly
-                ? bytes -> {}
+                ? _ -> {}
                 : new ReplicaHandshake(
                         port -> connection.moveTo(link(namesByPort.getOrDefault(port, APPLICATION), server)));
         return Relay.open(caller, targetPort, connection, observer, proxy);

@@ -58,8 +58,7 @@ final class NodeProxy implements AutoCloseable {
     NodeProxy(String server, int port, ConnectionFactory connectionFactory) throws IOException {
         this.port = port;
         this.connectionFactory = connectionFactory;
-        thread = new Thread(this::run, "lockstep-proxy-" + server);
-        thread.setDaemon(true);
+        thread = Thread.ofPlatform().name("lockstep-proxy-" + server).daemon().unstarted(this::run);
         thread.start();
     }
 
@@ -94,7 +93,7 @@ final class NodeProxy implements AutoCloseable {
     private boolean refusesConnections() {
         try (SocketChannel client = SocketChannel.open(PortLease.loopback(port))) {
             return !client.isConnected();
-        } catch (IOException e) {
+        } catch (IOException _) {
             return true;
         }
     }
@@ -118,7 +117,7 @@ final class NodeProxy implements AutoCloseable {
             thread.join(SHUTDOWN_TIMEOUT.toMillis());
         } catch (IOException e) {
             LOG.warn("Cannot close the proxy on port {}", port, e);
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt(); // the thread ends without being waited for
         }
     }

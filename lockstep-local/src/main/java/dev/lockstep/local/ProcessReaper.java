@@ -121,7 +121,7 @@ final class ProcessReaper implements AutoCloseable {
                     .start();
             shells.add(shell);
             sendProcessList(shell);
-            var unused = shell.onExit().thenAccept(this::replaceShell);
+            var _ = shell.onExit().thenAccept(this::replaceShell);
         } catch (IOException e) {
             throw new LocalRedisException(
                     "Cannot start the cleanup process: local servers require a POSIX shell (sh)", e);
@@ -217,7 +217,7 @@ final class ProcessReaper implements AutoCloseable {
                     shell.destroyForcibly();
                 }
             }
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt(); // the shells finish without us
             return;
         }

@@ -29,7 +29,7 @@ final class Relay implements ProxyConnection {
         this.connection = connection;
         this.proxy = proxy;
         this.requests = new BytePump(client, server, requestObserver);
-        this.replies = new BytePump(server, client, bytes -> {});
+        this.replies = new BytePump(server, client, _ -> {});
         this.client = client.register(proxy.selector(), 0, this);
         this.server = server.register(proxy.selector(), SelectionKey.OP_CONNECT, this);
     }
@@ -84,7 +84,7 @@ final class Relay implements ProxyConnection {
             client.interestOps(requests.readInterest(requestsHeld) | replies.writeInterest(repliesHeld));
             server.interestOps(replies.readInterest(repliesHeld) | requests.writeInterest(requestsHeld));
             return nextDueNanos;
-        } catch (IOException e) {
+        } catch (IOException _) {
             abort(); // one side is gone, so reset the other
             return Long.MAX_VALUE;
         }
@@ -96,7 +96,7 @@ final class Relay implements ProxyConnection {
         for (SelectionKey key : new SelectionKey[] {client, server}) {
             try {
                 ((SocketChannel) key.channel()).setOption(StandardSocketOptions.SO_LINGER, 0);
-            } catch (IOException e) {
+            } catch (IOException _) {
                 key.cancel(); // already closed
             }
         }
@@ -107,7 +107,7 @@ final class Relay implements ProxyConnection {
         for (SelectionKey key : new SelectionKey[] {client, server}) {
             try {
                 key.channel().close();
-            } catch (IOException e) {
+            } catch (IOException _) {
                 key.cancel();
             }
         }

@@ -118,7 +118,7 @@ final class Sentinels {
         for (LocalServer sentinel : sentinels) {
             try {
                 sentinel.command(command.toArray(String[]::new));
-            } catch (LocalRedisException e) {
+            } catch (LocalRedisException _) {
                 return; // a server before 7.0 has no SENTINEL DEBUG: it only takes longer
             }
         }
@@ -165,7 +165,7 @@ final class Sentinels {
     private @Nullable Object query(LocalServer sentinel, String subcommand) {
         try {
             return sentinel.command(PROBE_TIMEOUT, "SENTINEL", subcommand, primaryName);
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             return null;
         }
     }

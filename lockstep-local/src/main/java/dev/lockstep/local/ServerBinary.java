@@ -66,7 +66,7 @@ record ServerBinary(Path path, String version) {
                 if (!dir.isEmpty() && Files.isRegularFile(path)) {
                     try {
                         ServerBinary found = check(path, "found on the PATH");
-                        LOG.info("Using {} ({}), found on the PATH. {}", path, found.version(), failures.get(0));
+                        LOG.info("Using {} ({}), found on the PATH. {}", path, found.version(), failures.getFirst());
                         return found;
                     } catch (LocalRedisException e) {
                         failures.add(String.valueOf(e.getMessage()));

@@ -176,7 +176,7 @@ final class ServerFactory implements AutoCloseable {
     private int leaseWithBus(int fixedPort) {
         List<PortLease> both = PortLease.withBus(fixedPort);
         leases.addAll(both);
-        return both.get(0).port();
+        return both.getFirst().port();
     }
 
     private List<NodeProxy> createProxies(String name, Ports ports) {

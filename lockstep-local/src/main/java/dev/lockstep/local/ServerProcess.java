@@ -44,7 +44,7 @@ final class ServerProcess {
             started.input().close();
             return started;
         } catch (IOException e) {
-            throw new LocalRedisException("Cannot start " + commandLine.get(0) + " in " + folder, e);
+            throw new LocalRedisException("Cannot start " + commandLine.getFirst() + " in " + folder, e);
         }
     }
 
@@ -53,7 +53,7 @@ final class ServerProcess {
         try {
             return start(reaper, launcher(LAUNCHER_SCRIPT, program).redirectError(Redirect.INHERIT));
         } catch (IOException e) {
-            throw new LocalRedisException("Cannot start " + program.get(0), e);
+            throw new LocalRedisException("Cannot start " + program.getFirst(), e);
         }
     }
 
@@ -139,7 +139,7 @@ final class ServerProcess {
             String line = Files.readString(stat);
             // The process state: stopped, zombie or dead.
             return "TZX".indexOf(line.charAt(line.lastIndexOf(')') + 2)) >= 0;
-        } catch (IOException e) {
+        } catch (IOException _) {
             return true; // it ended
         }
     }

@@ -111,7 +111,7 @@ public final class SlotMove {
             // The last slot that still has to move; -1 if there is none.
             int lastSlot = slots.stream()
                     .filter(slot -> !arrived.get(slot))
-                    .reduce((one, other) -> other)
+                    .reduce((_, other) -> other)
                     .orElse(-1);
             for (int slot : slots) {
                 if (!arrived.get(slot)) {

@@ -28,7 +28,7 @@ final class CertificateExpiry {
             return warning(
                     "The certificate in " + file,
                     CertificateFactory.getInstance("X.509").generateCertificate(new ByteArrayInputStream(first)));
-        } catch (IOException | CertificateException e) {
+        } catch (IOException | CertificateException _) {
             return null; // TlsContext reports a file that it cannot load
         }
     }

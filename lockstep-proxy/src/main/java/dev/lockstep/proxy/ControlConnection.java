@@ -57,7 +57,7 @@ final class ControlConnection {
         if (connected.isDone()) {
             write(request, reply);
         } else {
-            connected.addListener(done -> write(request, reply));
+            connected.addListener(_ -> write(request, reply));
         }
         return reply;
     }
@@ -82,7 +82,7 @@ final class ControlConnection {
                         () -> fail(new TimeoutException("the server is not responding")),
                         REPLY_TIMEOUT_SECONDS,
                         TimeUnit.SECONDS);
-        reply.whenComplete((text, cause) -> timeout.cancel(false));
+        reply.whenComplete((_, _) -> timeout.cancel(false));
         channel.writeAndFlush(Unpooled.copiedBuffer(request, StandardCharsets.UTF_8));
     }
 

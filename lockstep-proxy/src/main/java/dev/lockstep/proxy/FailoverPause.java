@@ -36,8 +36,7 @@ final class FailoverPause {
                 settledEpochs.put(sentinel.address(), sentinel.configEpoch());
                 beganAtNanos.remove(sentinel.address());
             } else if (settledEpoch != null && (inProgress || sentinel.configEpoch() > settledEpoch)) {
-                paused |= nowNanos - beganAtNanos.computeIfAbsent(sentinel.address(), address -> nowNanos)
-                        < MAX_PAUSE_NANOS;
+                paused |= nowNanos - beganAtNanos.computeIfAbsent(sentinel.address(), _ -> nowNanos) < MAX_PAUSE_NANOS;
             }
         }
         return paused;

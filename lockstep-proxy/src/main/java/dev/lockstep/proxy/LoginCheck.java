@@ -72,7 +72,7 @@ final class LoginCheck {
                 })
                 .thenApply(reply -> warnings(server, reply, connection.tlsSession()))
                 .exceptionally(cause -> warnings(server, cause))
-                .whenComplete((warnings, cause) -> connection.close());
+                .whenComplete((_, _) -> connection.close());
     }
 
     private static Map<ProxyRisk, String> warnings(NodeAddress server, Throwable failure) {

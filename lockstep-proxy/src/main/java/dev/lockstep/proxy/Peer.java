@@ -190,7 +190,7 @@ final class Peer extends ChannelInboundHandlerAdapter {
         channel.writeAndFlush(Unpooled.EMPTY_BUFFER).addListener(flushed -> {
             ChannelFuture notified =
                     tls == null || !flushed.isSuccess() ? channel.newSucceededFuture() : tls.closeOutbound();
-            notified.addListener(done -> {
+            notified.addListener(_ -> {
                 channel.shutdownOutput();
                 then.run();
             });
@@ -206,7 +206,7 @@ final class Peer extends ChannelInboundHandlerAdapter {
                 channel.close();
             } else {
                 Future<?> linger = channel.eventLoop().schedule(this::close, LINGER_SECONDS, TimeUnit.SECONDS);
-                channel.closeFuture().addListener(closed -> linger.cancel(false));
+                channel.closeFuture().addListener(_ -> linger.cancel(false));
             }
         });
     }
@@ -224,6 +224,6 @@ final class Peer extends ChannelInboundHandlerAdapter {
     }
 
     void whenClosed(Runnable action) {
-        channel.closeFuture().addListener(closed -> action.run());
+        channel.closeFuture().addListener(_ -> action.run());
     }
 }

@@ -52,7 +52,7 @@ final class PrimaryRoute {
 
     /** Reads the latest topology. Returns whether the established connections must be closed. */
     boolean update(long nowNanos) {
-        Node primary = watcher.current().shards().get(0).primary();
+        Node primary = watcher.current().shards().getFirst().primary();
         if (primary == null) {
             close();
             String refusal = watcher.problem();
@@ -105,7 +105,7 @@ final class PrimaryRoute {
     /** What keeps the proxy from finding the next primary. In a lasting outage that is the cause, and not the dead primary. */
     private String successorProblems() {
         StringBuilder problems = new StringBuilder();
-        for (Node replica : watcher.current().shards().get(0).replicas()) {
+        for (Node replica : watcher.current().shards().getFirst().replicas()) {
             if (replica.promotable() && replica.wasProbed() && !replica.reachable()) {
                 problems.append(". Replica " + replica.address() + " failed its health check: " + replica.problem());
             }

@@ -67,14 +67,14 @@ final class PrimaryVerifier {
                 .deployment()
                 .resolveCredentials()
                 .thenComposeAsync(control::logIn, context.loop()) // a refusal shows in the next reply
-                .thenCompose(reply -> control.send("INFO", "server"))
+                .thenCompose(_ -> control.send("INFO", "server"))
                 .thenAccept(reply -> checkRunId(reply, runId))
-                .thenCompose(done -> control.send("INFO", "replication"))
+                .thenCompose(_ -> control.send("INFO", "replication"))
                 .thenAccept(this::checkRole)
-                .thenCompose(done -> control.send("INFO", "persistence"))
+                .thenCompose(_ -> control.send("INFO", "persistence"))
                 .thenAccept(PrimaryVerifier::checkLoaded)
-                .thenCompose(done -> checkAccess())
-                .whenCompleteAsync((done, cause) -> onVerified(cause), context.loop());
+                .thenCompose(_ -> checkAccess())
+                .whenCompleteAsync((_, cause) -> onVerified(cause), context.loop());
     }
 
     private void checkRunId(String reply, String expected) {
@@ -115,7 +115,7 @@ final class PrimaryVerifier {
         ControlConnection anonymous = new ControlConnection(context.clientDialer(), node, control.remoteAddress());
         return anonymous
                 .send("PING")
-                .whenComplete((reply, cause) -> anonymous.close())
+                .whenComplete((_, _) -> anonymous.close())
                 .exceptionallyCompose(this::explainRejection)
                 .thenAccept(this::checkPasswordRequired);
     }
@@ -125,7 +125,7 @@ final class PrimaryVerifier {
             return CompletableFuture.failedFuture(cause);
         }
         // Only a server that is still there has rejected the connection.
-        return control.send("INFO", "server").thenApply(reply -> {
+        return control.send("INFO", "server").thenApply(_ -> {
             throw new ProxyException("it rejects connections without a client certificate (" + Causes.rootMessage(cause)
                     + "). To use the proxy's certificate (certFile in the Redis URI) for all client connections, add"
                     + " --lend-certificate");
@@ -155,9 +155,9 @@ final class PrimaryVerifier {
     }
 
     private void sendHeartbeat() {
-        confirm(confirmed -> {});
+        confirm(_ -> {});
         if (isVerified() && context.needsPassword() && ++heartbeats % HEARTBEATS_PER_ACCESS_CHECK == 0) {
-            checkAccess().whenComplete((done, cause) -> {
+            checkAccess().whenComplete((_, cause) -> {
                 if (cause != null && unfit) {
                     fail(cause);
                 }
@@ -193,7 +193,7 @@ final class PrimaryVerifier {
         List<Consumer<Boolean>> batch = nextBatch;
         nextBatch = new ArrayList<>();
         requestInFlight = true;
-        control.send("INFO", "replication").thenAccept(this::checkRole).whenComplete((done, cause) -> {
+        control.send("INFO", "replication").thenAccept(this::checkRole).whenComplete((_, cause) -> {
             requestInFlight = false;
             if (cause != null) {
                 fail(cause);

@@ -122,7 +122,7 @@ public final class Proxy implements AutoCloseable {
                 new WaitLimits(settings),
                 settings.maxConnections);
         closers.push(() -> loop.submit(relays::close).awaitUninterruptibly(5, TimeUnit.SECONDS));
-        watcher.addListener((before, after) -> loop.execute(this::update));
+        watcher.addListener((_, _) -> loop.execute(this::update));
         loop.scheduleWithFixedDelay(this::update, 0, UPDATE_MILLIS, TimeUnit.MILLISECONDS);
         awaitRoute(deployment.timeout());
         riskMonitor = new RiskMonitor(
@@ -142,7 +142,7 @@ public final class Proxy implements AutoCloseable {
         if (deployment.mode() != Deployment.Mode.SENTINEL) {
             return null;
         }
-        Deployment sentinel = deployment.sentinelAsServer(deployment.seeds().get(0));
+        Deployment sentinel = deployment.sentinelAsServer(deployment.seeds().getFirst());
         return new LoginCheck(sentinel, new ServerDialer(sentinel, true, loop, resolver), loop, true);
     }
 
@@ -151,7 +151,7 @@ public final class Proxy implements AutoCloseable {
         if (deployment.mode() != Deployment.Mode.STANDALONE) {
             return deployment;
         }
-        NodeAddress first = deployment.seeds().get(0);
+        NodeAddress first = deployment.seeds().getFirst();
         NodeAddress primaryOfFirst = primaryOf(first, deployment, threads);
         if (primaryOfFirst.equals(first)) {
             return deployment;
@@ -172,7 +172,7 @@ public final class Proxy implements AutoCloseable {
             ReplicationInfo info = ReplicationInfo.parse(client.connect().sync().info("replication"));
             NodeAddress primary = info.linkUp() ? info.primary() : null;
             return primary == null ? node : deployment.addressTranslation().apply(primary);
-        } catch (RedisException | IllegalArgumentException e) {
+        } catch (RedisException | IllegalArgumentException _) {
             return node; // the discovery retries, and explains the failure
         }
     }
@@ -182,7 +182,7 @@ public final class Proxy implements AutoCloseable {
         if (watcher.deployment().mode() == Deployment.Mode.CLUSTER) {
             throw new ProxyException(ProxySettings.clusterRefusal(watcher.deployment()));
         }
-        Node primary = watcher.current().shards().get(0).primary();
+        Node primary = watcher.current().shards().getFirst().primary();
         if (primary != null && primary.runId() == null) {
             throw new ProxyException(primary.address()
                     + " does not report a run_id, so the proxy cannot verify its identity. Connect directly to the"
@@ -193,9 +193,9 @@ public final class Proxy implements AutoCloseable {
     private void awaitRoute(Duration timeout) throws InterruptedException {
         try {
             relays.route.firstPrimary().get(TimeUnit.NANOSECONDS.convert(timeout), TimeUnit.NANOSECONDS);
-        } catch (ExecutionException e) {
+        } catch (ExecutionException _) {
             throw new ProxyException(relays.route.problem());
-        } catch (TimeoutException e) {
+        } catch (TimeoutException _) {
             throw new TopologyException(
                     TopologyException.Kind.NO_PRIMARY,
                     ("The proxy timed out waiting for a usable primary. " + relays.route.problem()).strip(),

@@ -54,7 +54,7 @@ final class RiskMonitor {
 
     /** For a call each second. */
     void tick() {
-        Shard shard = watcher.current().shards().get(0);
+        Shard shard = watcher.current().shards().getFirst();
         if (ticks++ % TICKS_PER_LOGIN_CHECK == 0) {
             checkLogins(shard);
             certFileWarning = certFile == null ? null : CertificateExpiry.warning(certFile);
@@ -127,7 +127,7 @@ final class RiskMonitor {
         if (sentinels.isEmpty() || sentinels.stream().anyMatch(each -> each.problem() == null || !each.wasProbed())) {
             return null;
         }
-        SentinelView first = sentinels.get(0);
+        SentinelView first = sentinels.getFirst();
         return "All sentinels failed their health check (" + first.address() + ": " + first.problem() + ")";
     }
 

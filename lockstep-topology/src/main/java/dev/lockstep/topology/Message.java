@@ -137,7 +137,7 @@ public final class Message implements Serializable {
     public static Message join(Separator separator, Collection<Message> parts) {
         List<Message> present = parts.stream().filter(part -> !part.isEmpty()).toList();
         if (present.size() <= 1) {
-            return present.isEmpty() ? EMPTY : present.get(0);
+            return present.isEmpty() ? EMPTY : present.getFirst();
         }
         return of(separator.id, present.toArray());
     }
@@ -170,7 +170,7 @@ public final class Message implements Serializable {
     /** The text in this language, or in English if there is no translation. */
     public String format(Locale locale) {
         if (id.equals(VERBATIM)) {
-            return arguments.get(0).toString();
+            return arguments.getFirst().toString();
         }
         Stream<Object> values =
                 arguments.stream().map(each -> each instanceof Message nested ? nested.format(locale) : each);
@@ -198,7 +198,7 @@ public final class Message implements Serializable {
     /** A form that JSON can hold: the string of a verbatim text, or else a list of the ID and the arguments. */
     public Object toData() {
         if (id.equals(VERBATIM)) {
-            return arguments.get(0);
+            return arguments.getFirst();
         }
         List<Object> data = new ArrayList<>(List.of(id));
         arguments.forEach(each -> data.add(each instanceof Message nested ? nested.toData() : each));
@@ -210,7 +210,7 @@ public final class Message implements Serializable {
         if (data instanceof String text) {
             return Optional.of(verbatim(text));
         }
-        if (!(data instanceof List<?> list) || list.isEmpty() || !(list.get(0) instanceof String id)) {
+        if (!(data instanceof List<?> list) || list.isEmpty() || !(list.getFirst() instanceof String id)) {
             return Optional.empty();
         }
         List<Object> arguments = new ArrayList<>();

@@ -52,7 +52,7 @@ public record Shard(
         }
         return slots.size() <= 2
                 ? Message.of("topology.shard.slots", SlotRange.text(slots))
-                : Message.of("topology.shard.many-ranges", slots.get(0).brief(), slots.size() - 1);
+                : Message.of("topology.shard.many-ranges", slots.getFirst().brief(), slots.size() - 1);
     }
 
     /** The primary, if there is one, and then the replicas. */

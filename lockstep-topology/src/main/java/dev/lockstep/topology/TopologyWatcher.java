@@ -259,9 +259,9 @@ public final class TopologyWatcher implements AutoCloseable {
                             firstTopology, timeoutNanos, this::pingThreads, StallAwareTimeout.MAX_STALL_NANOS)) {
                 return;
             }
-        } catch (TimeoutException e) {
+        } catch (TimeoutException _) {
             // The exception below says what is known.
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
         if (!firstTopology.isDone()) {
@@ -281,17 +281,17 @@ public final class TopologyWatcher implements AutoCloseable {
                 registration.execute(() ->
                         startupResult.completeExceptionally(tracker.diagnosis().toException()));
             }
-        } catch (TimeoutException e) {
+        } catch (TimeoutException _) {
             startupResult.completeExceptionally(new TopologyException(
                     TopologyException.Kind.UNREACHABLE,
                     Message.of(
                             "topology.discovery.stalled", deployment, TimeUnit.NANOSECONDS.toSeconds(maxStallNanos))));
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             throw new TopologyException(
                     TopologyException.Kind.UNREACHABLE, Message.of("topology.discovery.interrupted"));
         }
-        Throwable failure = startupResult.handle((topology, reason) -> reason).join();
+        Throwable failure = startupResult.handle((_, reason) -> reason).join();
         if (failure instanceof LinkageError) {
             throw new IllegalStateException(
                     "The versions of Lettuce and Netty on the class path are incompatible (" + failure
@@ -540,7 +540,7 @@ public final class TopologyWatcher implements AutoCloseable {
                             client.shutdownAsync(0, 0, TimeUnit.MILLISECONDS),
                             sentinelClient.shutdownAsync(0, 0, TimeUnit.MILLISECONDS))
                     .orTimeout(2, TimeUnit.SECONDS)
-                    .exceptionally(e -> null)
+                    .exceptionally(_ -> null)
                     .join();
         }
     }

@@ -26,10 +26,10 @@ public final class CopyServer implements AutoCloseable {
         server = new WebServer(
                 access.policy,
                 Map.ofEntries(
-                        Map.entry(CopyMonitor.PATH, query -> HttpReply.json(state.get())),
-                        Map.entry("/metrics", query -> HttpReply.metrics(meters)),
-                        Map.entry("/healthz", query -> HttpReply.text(200, "ok")),
-                        Map.entry("/readyz", query -> readiness(state.get()))));
+                        Map.entry(CopyMonitor.PATH, _ -> HttpReply.json(state.get())),
+                        Map.entry("/metrics", _ -> HttpReply.metrics(meters)),
+                        Map.entry("/healthz", _ -> HttpReply.text(200, "ok")),
+                        Map.entry("/readyz", _ -> readiness(state.get()))));
     }
 
     private static HttpReply readiness(CopyState state) {

@@ -22,11 +22,11 @@ public final class MetricsServer implements AutoCloseable {
         server = new WebServer(
                 access.policy,
                 Map.ofEntries(
-                        Map.entry("/metrics", query -> HttpReply.metrics(meters)),
-                        Map.entry("/healthz", query -> HttpReply.text(200, "ok")),
+                        Map.entry("/metrics", _ -> HttpReply.metrics(meters)),
+                        Map.entry("/healthz", _ -> HttpReply.text(200, "ok")),
                         Map.entry(
                                 "/readyz",
-                                query -> ready.getAsBoolean()
+                                _ -> ready.getAsBoolean()
                                         ? HttpReply.text(200, "ready")
                                         : HttpReply.text(503, "not ready"))));
     }

@@ -190,7 +190,7 @@ public final class Watch implements AutoCloseable {
                 () -> loop.execute(loggingFailures(this::publishSoon)));
         deployments.put(monitor, doctor);
         endpoints.addHistory(name, monitor.history);
-        monitor.observation.watcher().addListener((before, after) -> {
+        monitor.observation.watcher().addListener((_, after) -> {
             long nowMillis = clock.millis();
             loop.execute(loggingFailures(() -> onTopologyChanged(monitor, doctor, after, nowMillis)));
         });

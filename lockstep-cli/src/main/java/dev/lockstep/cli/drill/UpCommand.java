@@ -165,7 +165,7 @@ public final class UpCommand implements Callable<Integer> {
                 }
             }
             return listed;
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             return Integer.MAX_VALUE; // the user has already killed this node, which is allowed
         }
     }

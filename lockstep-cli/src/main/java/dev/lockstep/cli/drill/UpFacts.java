@@ -73,14 +73,14 @@ record UpFacts(
     void print(Output output) {
         output.line(uri);
         output.line("");
-        String primary = redisCli(dataNodes.get(0), hasPassword());
+        String primary = redisCli(dataNodes.getFirst(), hasPassword());
         if (sentinels.isEmpty()) {
             output.line("  redis-cli   " + primary);
             if (isCluster()) {
                 output.line("  Python      " + pythonCluster());
             }
         } else {
-            output.line("  redis-cli   " + redisCli(sentinels.get(0), hasSentinelPassword())
+            output.line("  redis-cli   " + redisCli(sentinels.getFirst(), hasSentinelPassword())
                     + " sentinel get-master-addr-by-name mymaster");
             output.line("              " + primary + "   (the primary, until a failover)");
             output.line("  Python      " + pythonSentinel());
@@ -121,7 +121,7 @@ record UpFacts(
     }
 
     private String pythonCluster() {
-        Server first = dataNodes.get(0);
+        Server first = dataNodes.getFirst();
         return "RedisCluster(host=\"" + first.host() + "\", port=" + first.port()
                 + (hasPassword() ? ", password=..." : "")
                 + (caFile == null ? ")" : ", ssl=True, ssl_ca_certs=\"" + caFile + "\")");

@@ -115,7 +115,7 @@ enum UpKind {
     static boolean isFree(int port) {
         try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getByAddress(new byte[] {127, 0, 0, 1}))) {
             return socket.isBound();
-        } catch (IOException e) {
+        } catch (IOException _) {
             return false;
         }
     }

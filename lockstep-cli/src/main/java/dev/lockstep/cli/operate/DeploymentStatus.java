@@ -163,7 +163,7 @@ record DeploymentStatus(
                         .map(shard -> shard(deployment, shard))
                         .toList(),
                 snapshot.sentinels().stream().map(DeploymentStatus::sentinel).toList(),
-                findings.isEmpty() ? "ok" : lowerCase(findings.get(0).severity()),
+                findings.isEmpty() ? "ok" : lowerCase(findings.getFirst().severity()),
                 findings.stream().map(DeploymentStatus::finding).toList(),
                 snapshot.notes().stream().map(DeploymentStatus::finding).toList(),
                 snapshot.notChecked(),

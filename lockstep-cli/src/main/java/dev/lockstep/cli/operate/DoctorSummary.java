@@ -148,7 +148,7 @@ final class DoctorSummary {
                             "",
                             "WARN " + code,
                             style(Severity.WARN),
-                            ": " + same.get(0).seen()
+                            ": " + same.getFirst().seen()
                                     + (same.size() == 1 ? "" : " (and " + (same.size() - 1) + " more)")));
         }
     }
@@ -172,7 +172,7 @@ final class DoctorSummary {
                         LinkedHashMap::new,
                         Collectors.toList()));
         for (List<Finding> group : groups.values()) {
-            Finding first = group.get(0);
+            Finding first = group.getFirst();
             blankLine().heading(first);
             int shown = group.size() <= MAX_PROBLEMS ? group.size() : MAX_PROBLEMS - 1;
             group.subList(1, shown).forEach(other -> text(INDENT, "Also: " + other.seen()));
@@ -195,7 +195,7 @@ final class DoctorSummary {
             List<String> servers =
                     rules.stream().map(NotChecked::where).distinct().toList();
             long checks = rules.stream().map(NotChecked::code).distinct().count();
-            String where = servers.size() == 1 ? servers.get(0) : Plural.of(servers.size(), "server");
+            String where = servers.size() == 1 ? servers.getFirst() : Plural.of(servers.size(), "server");
             text("", Plural.of(checks, "check") + " skipped on " + where + ": " + why);
         });
     }

@@ -53,7 +53,7 @@ final class FixScript {
 
     /** Consecutive commands share a block, since they make sense only together. */
     private static void disabled(String command, List<String> lines) {
-        if (lines.get(lines.size() - 1).equals("fi")) {
+        if (lines.getLast().equals("fi")) {
             lines.add(lines.size() - 1, "  " + command);
         } else {
             lines.addAll(List.of("if false; then", "  " + command, "fi"));

@@ -181,7 +181,7 @@ public final class StatusCommand implements Callable<Integer> {
     private static void show(DeploymentStatus status, Screen screen, Output output) {
         output.result(
                 status,
-                stdout -> screen.show(
+                _ -> screen.show(
                         Output.isTerminal(1)
                                 ? StatusText.terminalLines(status, Output.terminalColumns())
                                 : StatusText.lines(status)));

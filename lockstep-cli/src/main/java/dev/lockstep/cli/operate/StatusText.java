@@ -107,7 +107,7 @@ final class StatusText {
     /** Uses one table, so that the columns of all shards line up. In a cluster, each shard also gets a heading. */
     private static void appendShards(DeploymentStatus status, List<AttributedString> lines) {
         boolean cluster = status.isCluster();
-        String title = cluster ? "SHARD" : status.shards().get(0).name();
+        String title = cluster ? "SHARD" : status.shards().getFirst().name();
         // A title that starts with '>' aligns its column to the right.
         Table table = new Table(title, "ADDRESS", "STATE", ">LAG", ">ACKED", "LINK", "SERVER");
         status.shards().forEach(shard -> addNodeRows(shard, table));
@@ -225,7 +225,7 @@ final class StatusText {
         Map<String, List<String>> codesByReason = new LinkedHashMap<>();
         for (NotChecked rule : notChecked) {
             codesByReason
-                    .computeIfAbsent(rule.where() + ": " + rule.why(), why -> new ArrayList<>())
+                    .computeIfAbsent(rule.where() + ": " + rule.why(), _ -> new ArrayList<>())
                     .add(rule.code());
         }
         if (!codesByReason.isEmpty()) {

@@ -164,6 +164,6 @@ public final class CommonOptions {
 
     /** The value of an option that is given, before it was converted. */
     public String rawValue(String option) {
-        return command.findOption(option).stringValues().get(0);
+        return command.findOption(option).stringValues().getFirst();
     }
 }

@@ -245,14 +245,11 @@ final class ConfigFile {
         } catch (CharacterCodingException e) {
             throw new IllegalArgumentException(file + " is not valid UTF-8; save it as UTF-8", e);
         } catch (IOException e) {
-            String reason;
-            if (e instanceof NoSuchFileException) {
-                reason = "no such file";
-            } else if (e instanceof AccessDeniedException) {
-                reason = "permission denied";
-            } else {
-                reason = e.getMessage();
-            }
+            String reason = switch (e) {
+                case NoSuchFileException _ -> "no such file";
+                case AccessDeniedException _ -> "permission denied";
+                default -> e.getMessage();
+            };
             throw new IllegalArgumentException("Cannot read the --config file " + file + ": " + reason, e);
         }
     }

@@ -6,7 +6,6 @@ import dev.lockstep.topology.internal.TypedPath;
 import java.lang.reflect.Field;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Collections;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -77,8 +76,7 @@ public final class ConfigOption {
                 List<String> words = new ArrayList<>();
                 fromFile.forEach((argument, entry) ->
                         entry.values().forEach(value -> words.addAll(toArguments(entry, argument, value))));
-                Collections.reverse(words);
-                args.addAll(words);
+                args.addAll(words.reversed());
             } catch (IllegalArgumentException e) {
                 // For any other exception, picocli prints all arguments, passwords included.
                 throw new ParameterException(command.commandLine(), String.valueOf(e.getMessage()), e);

@@ -39,7 +39,7 @@ public final class FailureHandler
     @Override
     public int execute(ParseResult parsed) {
         List<CommandLine> commands = parsed.asCommandLineList();
-        CommandLine command = commands.get(commands.size() - 1);
+        CommandLine command = commands.getLast();
         // Picocli takes -h HOST for a request for help, and then ignores unknown arguments.
         if (commands.stream().anyMatch(CommandLine::isUsageHelpRequested)) {
             RedisCliHint hint = new RedisCliHint(command, parsed.originalArgs());
@@ -81,14 +81,14 @@ public final class FailureHandler
     /** Picocli reports a missing option first, although a typo is the usual cause. */
     private static ParameterException preferUnknownOption(ParameterException thrown) {
         List<String> unknown = thrown.getCommandLine().getUnmatchedArguments();
-        boolean hasTypo = !unknown.isEmpty() && unknown.get(0).startsWith("-");
+        boolean hasTypo = !unknown.isEmpty() && unknown.getFirst().startsWith("-");
         return hasTypo && thrown instanceof MissingParameterException
                 ? new UnmatchedArgumentException(thrown.getCommandLine(), unknown)
                 : thrown;
     }
 
     private static void suggestOption(UnmatchedArgumentException unmatched, PrintWriter err) {
-        String typed = unmatched.getUnmatched().get(0).replaceFirst("(?s)=.*", "");
+        String typed = unmatched.getUnmatched().getFirst().replaceFirst("(?s)=.*", "");
         List<String> suggestions = Spelling.nearest(
                 typed, unmatched.getCommandLine().getCommandSpec().optionsMap().keySet());
         if (typed.startsWith("--") && !suggestions.isEmpty()) {
@@ -103,13 +103,13 @@ public final class FailureHandler
         CommandLine command = failure.getCommandLine();
         if (!(failure instanceof UnmatchedArgumentException unmatched)
                 || command.getSubcommands().isEmpty()
-                || unmatched.getUnmatched().get(0).startsWith("-")) {
+                || unmatched.getUnmatched().getFirst().startsWith("-")) {
             return false;
         }
         String name = command.getCommandSpec().qualifiedName();
         Set<String> commands = command.getSubcommands().keySet();
         List<String> suggestions =
-                Spelling.nearest(unmatched.getUnmatched().get(0).toLowerCase(Locale.ROOT), commands);
+                Spelling.nearest(unmatched.getUnmatched().getFirst().toLowerCase(Locale.ROOT), commands);
         command.getErr()
                 .println(
                         suggestions.isEmpty()
@@ -121,7 +121,7 @@ public final class FailureHandler
     /** Quotes only the first unknown argument, cut at '=', because the rest may be a password. */
     private static String usageErrorMessage(ParameterException failure) {
         if (failure instanceof UnmatchedArgumentException unmatched) {
-            String first = unmatched.getUnmatched().get(0);
+            String first = unmatched.getUnmatched().getFirst();
             return first.startsWith("-")
                     ? "Unknown option " + first.replaceFirst("=.*", "")
                     : "Unexpected argument '" + maskPasswords(first.replaceFirst("(?s)^(\\w[\\w+-]*://)?.*@", "$1***@"))
@@ -166,7 +166,7 @@ public final class FailureHandler
         if (lines.stream().noneMatch(FailureHandler::isForShell)) {
             return message;
         }
-        return ShellText.quoteUnsafeAndGlobs(lines.get(0))
+        return ShellText.quoteUnsafeAndGlobs(lines.getFirst())
                 + lines.stream()
                         .skip(1)
                         .map(line -> "\n" + (isForShell(line) ? line : ShellText.remark(line.strip())))

@@ -28,7 +28,7 @@ final class Isatty {
             return (int) linker.downcallHandle(isatty, FunctionDescriptor.of(JAVA_INT, JAVA_INT))
                             .invokeExact(descriptor)
                     == 1;
-        } catch (Throwable e) {
+        } catch (Throwable _) {
             return false; // plain output works everywhere
         }
     }

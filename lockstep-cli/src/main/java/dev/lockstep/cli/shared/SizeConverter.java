@@ -24,7 +24,7 @@ public final class SizeConverter implements ITypeConverter<Long> {
             for (int i = 0; i < steps; i++) {
                 bytes = Math.multiplyExact(bytes, UNIT_FACTOR);
             }
-        } catch (ArithmeticException e) {
+        } catch (ArithmeticException _) {
             throw invalid(text);
         }
         if (bytes < 1) {

@@ -99,7 +99,7 @@ public final class AdminConnection {
                 .exceptionallyCompose(failure -> attempt == MAX_ATTEMPTS || ErrorReplies.of(failure) != null
                         ? CompletableFuture.failedFuture(failure)
                         : CompletableFuture.runAsync(() -> {}, RETRY_EXECUTOR)
-                                .thenCompose(paused -> withRetries(command, attempt + 1)));
+                                .thenCompose(_ -> withRetries(command, attempt + 1)));
     }
 
     /** Sends a command with a string reply, without blocking. Commands arrive in the order sent, unless the connection is lost. */
@@ -177,7 +177,7 @@ public final class AdminConnection {
                 && current.isDone()
                 && (current.isCompletedExceptionally() || !current.join().isOpen());
         if (current == null || lost) {
-            CompletableFuture<Void> unused = close();
+            var _ = close();
             current = opener.get().toCompletableFuture();
             connectionFuture = current;
         }
@@ -204,7 +204,7 @@ public final class AdminConnection {
     private <T> T await(CompletableFuture<T> reply, String... command) {
         try {
             return reply.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
-        } catch (TimeoutException e) {
+        } catch (TimeoutException _) {
             throw new Failures.TimedOut(
                     Message.of("topology.command.timeout", server, commandName(command), timeout.toMillis()));
         } catch (ExecutionException e) {
@@ -246,7 +246,7 @@ public final class AdminConnection {
         connectionFuture = null;
         return old == null
                 ? CompletableFuture.completedFuture(null)
-                : old.thenCompose(StatefulRedisConnection::closeAsync).exceptionally(neverOpened -> null);
+                : old.thenCompose(StatefulRedisConnection::closeAsync).exceptionally(_ -> null);
     }
 
     /** Decodes a status, bulk string or integer reply as a string. */

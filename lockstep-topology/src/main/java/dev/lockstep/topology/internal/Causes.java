@@ -35,13 +35,13 @@ public final class Causes {
     /** The {@link #message} of the root cause. */
     public static String rootMessage(Throwable failure) {
         List<Throwable> chain = of(failure);
-        return message(chain.get(chain.size() - 1));
+        return message(chain.getLast());
     }
 
     /** The translatable form of {@link #rootMessage}. */
     public static Message localizableRootMessage(Throwable failure) {
         List<Throwable> chain = of(failure);
-        return Message.from(chain.get(chain.size() - 1));
+        return Message.from(chain.getLast());
     }
 
     /** The exception's message as a user should read it, or the name of its class if it has none. */

@@ -70,7 +70,7 @@ record DnsLookup(AddressResolver<?> resolver, Executor executor) {
                         failure -> spelling.equals(name) || isUnanswered(failure) // one timeout is long enough
                                 ? CompletableFuture.failedFuture(failure)
                                 : lookUp(name, name, host))
-                .whenComplete((done, failure) -> {
+                .whenComplete((_, failure) -> {
                     // The JDK repeats a cached failure with only the name, so what it said first still holds.
                     if (failure == null || Causes.rootMessage(failure).equalsIgnoreCase(name)) {
                         return;
@@ -91,7 +91,7 @@ record DnsLookup(AddressResolver<?> resolver, Executor executor) {
             return this.<List<? extends SocketAddress>>call(() -> resolver.resolveAll(query))
                     .thenAccept(all -> host.onResolved(
                             all.stream().map(each -> withName(name, each)).toList()))
-                    .exceptionally(failure -> null);
+                    .exceptionally(_ -> null);
         });
     }
 
@@ -99,7 +99,7 @@ record DnsLookup(AddressResolver<?> resolver, Executor executor) {
         CompletableFuture<T> result = new CompletableFuture<>();
         executor.execute(() -> {
             Future<? extends T> answer = query.get();
-            Future<?> unused = answer.addListener(done -> {
+            var _ = answer.addListener(_ -> {
                 if (answer.isSuccess()) {
                     result.complete(answer.getNow());
                 } else {

@@ -53,7 +53,7 @@ public final class ErrorReplies {
     private static <T> CompletableFuture<@Nullable T> nullIf(
             CompletableFuture<T> reply, Predicate<@Nullable String> isTolerated) {
         CompletableFuture<@Nullable T> result = new CompletableFuture<>();
-        CompletableFuture<T> unused = reply.whenComplete((value, failure) -> {
+        var _ = reply.whenComplete((value, failure) -> {
             if (failure == null || isTolerated.test(of(failure))) {
                 result.complete(value);
             } else {

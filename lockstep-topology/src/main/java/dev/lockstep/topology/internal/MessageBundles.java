@@ -48,7 +48,7 @@ public final class MessageBundles {
                         .replaceAll(each -> "{" + (count + Integer.parseInt(each.group(1))) + "}");
                 return parse(asText).format(values);
             }
-        } catch (IllegalArgumentException e) {
+        } catch (IllegalArgumentException _) {
             // an argument has another type than the template expects
         }
         return id + Arrays.toString(arguments);
@@ -83,13 +83,13 @@ public final class MessageBundles {
     }
 
     private static Properties bundle(String name) {
-        return BUNDLES.computeIfAbsent(name, key -> {
+        return BUNDLES.computeIfAbsent(name, _ -> {
             Properties templates = new Properties();
             try (InputStream in = MessageBundles.class.getResourceAsStream(name + ".properties")) {
                 if (in != null) {
                     templates.load(new InputStreamReader(in, StandardCharsets.UTF_8));
                 }
-            } catch (IOException e) {
+            } catch (IOException _) {
                 // the messages appear as their IDs
             }
             return templates;

@@ -196,7 +196,7 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
                 return;
             }
             CompletableFuture<?> lookup = dns.refresh(name.getHostString(), host, startNanos)
-                    .whenComplete((done, failure) -> complete(result, host, name, failure));
+                    .whenComplete((_, failure) -> complete(result, host, name, failure));
             if (!result.isDone()) {
                 Runnable stopWaiting = () -> {
                     if (!lookup.isDone()) {
@@ -204,13 +204,13 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
                         if (host.isServingStale()) {
                             complete(result, host, name, null);
                         } else if (backup != null) {
-                            CompletableFuture<Void> unused = DnsLookup.of(backup, executor())
+                            var _ = DnsLookup.of(backup, executor())
                                     .lookUp(name.getHostString(), name.getHostString(), host)
                                     .thenRun(() -> complete(result, host, name, null));
                         }
                     }
                 };
-                Future<?> unused = executor().schedule(stopWaiting, MAX_WAIT_MILLIS, TimeUnit.MILLISECONDS);
+                var _ = executor().schedule(stopWaiting, MAX_WAIT_MILLIS, TimeUnit.MILLISECONDS);
             }
         }
 
@@ -230,7 +230,7 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
         @Override
         protected void doResolveAll(InetSocketAddress name, Promise<List<InetSocketAddress>> result) {
             Future<InetSocketAddress> lookup = resolve(name);
-            Future<?> unused = lookup.addListener(done -> {
+            var _ = lookup.addListener(_ -> {
                 if (lookup.isSuccess()) {
                     result.trySuccess(List.of(lookup.getNow()));
                 } else {
@@ -251,7 +251,7 @@ public final class NameResolver extends AddressResolverGroup<InetSocketAddress> 
                 address = named;
             }
             // Its own promise, so that the failure is recorded before the caller tries again.
-            Future<?> unused = context.connect(remote, local).addListener(connected -> {
+            var _ = context.connect(remote, local).addListener(connected -> {
                 if (connected.isSuccess()) {
                     promise.trySuccess();
                 } else {

@@ -124,7 +124,7 @@ public record NodeLine(
     private static long millisOrZero(String field) {
         try {
             return Long.parseLong(field);
-        } catch (NumberFormatException e) {
+        } catch (NumberFormatException _) {
             return 0;
         }
     }

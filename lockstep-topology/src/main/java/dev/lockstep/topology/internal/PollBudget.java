@@ -68,7 +68,7 @@ public final class PollBudget {
 
     /** A delay that doubles with each attempt, up to the maximum. */
     public static long backoffNanos(int attempts, long maxNanos) {
-        return Math.min(maxNanos, INITIAL_DIAL_DELAY_NANOS << Math.min(Math.max(0, attempts - 1), 20));
+        return Math.min(maxNanos, INITIAL_DIAL_DELAY_NANOS << Math.clamp(attempts - 1, 0, 20));
     }
 
     /** The interval per client at which all clients together reach the given rate. */

@@ -60,7 +60,7 @@ public final class SecretFile {
                 throw invalid(Message.of("topology.secret.too-large", this));
             }
             return parseSecret(FileText.decode(bytes, CodingErrorAction.REPORT));
-        } catch (CharacterCodingException e) {
+        } catch (CharacterCodingException _) {
             throw invalid(Message.of("topology.secret.not-utf8", this));
         } catch (IOException e) {
             throw new Failures.InvalidInput(

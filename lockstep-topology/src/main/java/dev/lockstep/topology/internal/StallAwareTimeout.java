@@ -36,7 +36,7 @@ public final class StallAwareTimeout {
     public static Scheduler schedulerOf(EventExecutor eventLoop) {
         return (delayNanos, action) -> {
             try {
-                Future<?> unused = eventLoop.schedule(action, delayNanos, TimeUnit.NANOSECONDS);
+                var _ = eventLoop.schedule(action, delayNanos, TimeUnit.NANOSECONDS);
             } catch (RejectedExecutionException ended) {
                 // The event loop has shut down and closed its connections, so no timeout is needed.
             }
@@ -83,7 +83,7 @@ public final class StallAwareTimeout {
     public static boolean isDoneWithin(Future<?> future, long timeoutNanos) throws InterruptedException {
         try {
             future.get(timeoutNanos, TimeUnit.NANOSECONDS);
-        } catch (ExecutionException | TimeoutException e) {
+        } catch (ExecutionException | TimeoutException _) {
             // The caller looks at the future.
         }
         return future.isDone();

@@ -48,7 +48,7 @@ public record TcpKeepAlive(int idleSeconds, int intervalSeconds, int probes) {
 
     /** Probes start after a third of the timeout. The kernel counts in whole seconds, so the least timeout is 2 s. */
     public static TcpKeepAlive of(Duration timeout) {
-        int seconds = (int) Math.max(2, Math.min(timeout.toSeconds(), 3L * MAX_SECONDS));
+        int seconds = Math.clamp(timeout.toSeconds(), 2, 3 * MAX_SECONDS);
         int probes = Math.min(MAX_PROBES, seconds - Math.max(1, seconds / 3));
         int interval = Math.max(1, seconds * 2 / 3 / probes);
         return new TcpKeepAlive(Math.min(MAX_SECONDS, seconds - probes * interval), interval, probes);

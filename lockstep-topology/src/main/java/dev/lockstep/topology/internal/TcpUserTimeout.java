@@ -45,15 +45,14 @@ final class TcpUserTimeout implements Runnable {
         int periodMillis = timeoutMillis / CHECKS_PER_TIMEOUT;
         try {
             channel.config()
-                    .setOption(
-                            TCP_RTO_MAX_MS, Math.max(MIN_RTO_MAX_MILLIS, Math.min(periodMillis, MAX_RTO_MAX_MILLIS)));
+                    .setOption(TCP_RTO_MAX_MS, Math.clamp(periodMillis, MIN_RTO_MAX_MILLIS, MAX_RTO_MAX_MILLIS));
         } catch (ChannelException olderKernel) {
             // The pauses grow to two minutes.
         }
         Future<?> checks = channel.eventLoop()
                 .scheduleWithFixedDelay(
                         new TcpUserTimeout(channel, timeoutMillis), periodMillis, periodMillis, TimeUnit.MILLISECONDS);
-        Future<?> unused = channel.closeFuture().addListener(closed -> checks.cancel(false));
+        var _ = channel.closeFuture().addListener(_ -> checks.cancel(false));
     }
 
     @Override

@@ -86,7 +86,7 @@ public final class DeadlineSweeper {
             calls.get(i).previousInStack = calls.get(i - 1);
         }
         if (!calls.isEmpty()) {
-            add(calls.get(0), calls.get(calls.size() - 1));
+            add(calls.getFirst(), calls.getLast());
         }
     }
 

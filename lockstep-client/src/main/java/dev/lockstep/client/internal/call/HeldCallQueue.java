@@ -43,7 +43,7 @@ public final class HeldCallQueue {
     private final Predicate<Call> bypass;
 
     public HeldCallQueue(HeldCallLimits limits) {
-        this(limits, call -> false);
+        this(limits, _ -> false);
     }
 
     /** @param bypass sees each new call in order, under the owner's lock, and returns true if it has sent it ahead of the queue */
@@ -146,7 +146,7 @@ public final class HeldCallQueue {
     }
 
     public List<Call> removeAll() {
-        return remove(call -> true);
+        return remove(_ -> true);
     }
 
     private void onAdded(Call call) {

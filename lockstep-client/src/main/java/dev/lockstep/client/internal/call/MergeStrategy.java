@@ -48,7 +48,7 @@ public enum MergeStrategy implements SplitCommand.ReplyMerger {
         @Override
         public void merge(List<CommandPart> parts, CommandOutput<?, ?, ?> target) {
             target.set(parts.stream()
-                    .mapToLong(part -> part.reply().numbers().get(0))
+                    .mapToLong(part -> part.reply().numbers().getFirst())
                     .sum());
             target.complete(0);
         }
@@ -57,7 +57,7 @@ public enum MergeStrategy implements SplitCommand.ReplyMerger {
     ALL_TRUE {
         @Override
         public void merge(List<CommandPart> parts, CommandOutput<?, ?, ?> target) {
-            int count = parts.get(0).reply().numbers().size();
+            int count = parts.getFirst().reply().numbers().size();
             target.multi(count);
             for (int i = 0; i < count; i++) {
                 int index = i;
@@ -83,7 +83,7 @@ public enum MergeStrategy implements SplitCommand.ReplyMerger {
                     .map(CommandPart::reply)
                     .filter(reply -> !reply.hasError())
                     .findFirst()
-                    .orElse(parts.get(0).reply())
+                    .orElse(parts.getFirst().reply())
                     .replay(target);
         }
     },
@@ -91,7 +91,7 @@ public enum MergeStrategy implements SplitCommand.ReplyMerger {
     FIRST {
         @Override
         public void merge(List<CommandPart> parts, CommandOutput<?, ?, ?> target) {
-            parts.get(0).reply().replay(target);
+            parts.getFirst().reply().replay(target);
         }
     };
 
@@ -136,8 +136,9 @@ public enum MergeStrategy implements SplitCommand.ReplyMerger {
         if (strategy != null || arguments.isEmpty()) {
             return strategy;
         }
-        String subcommand =
-                StandardCharsets.ISO_8859_1.decode(arguments.get(0).duplicate()).toString();
+        String subcommand = StandardCharsets.ISO_8859_1
+                .decode(arguments.getFirst().duplicate())
+                .toString();
         return ALL_SHARD_COMMANDS.get(name + " " + subcommand.toUpperCase(Locale.ROOT));
     }
 

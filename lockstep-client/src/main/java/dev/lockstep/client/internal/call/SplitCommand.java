@@ -61,7 +61,7 @@ public final class SplitCommand {
         if (failures.isEmpty()) {
             deliver();
         } else if (parts.size() == 1) {
-            command.completeExceptionally(failures.get(0).why());
+            command.completeExceptionally(failures.getFirst().why());
         } else {
             command.completeExceptionally(combineFailures(failures));
         }
@@ -82,7 +82,7 @@ public final class SplitCommand {
         boolean nothingSent = failures.size() == parts.size()
                 && failures.stream().allMatch(failure -> failure.why() instanceof NotSentException);
         return nothingSent
-                ? new NotSentException(String.valueOf(failures.get(0).why().getMessage()))
+                ? new NotSentException(String.valueOf(failures.getFirst().why().getMessage()))
                 : new PartlyFailedException(name, parts.size(), failures);
     }
 

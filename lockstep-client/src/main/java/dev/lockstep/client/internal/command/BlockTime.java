@@ -55,7 +55,7 @@ public final class BlockTime {
             return time == 0
                     ? FOREVER_NANOS
                     : (long) Math.max(0, Math.min((double) FOREVER_NANOS, time * (double) unit.toNanos(1)));
-        } catch (NumberFormatException e) {
+        } catch (NumberFormatException _) {
             return 0;
         }
     }

@@ -153,7 +153,7 @@ public enum KeySpec {
         for (int key : keyIndexes) {
             selected.addAll(arguments.subList(positions.get(key), positions.get(key) + argumentsPerKey()));
         }
-        selected.addAll(arguments.subList(positions.get(positions.size() - 1) + argumentsPerKey(), arguments.size()));
+        selected.addAll(arguments.subList(positions.getLast() + argumentsPerKey(), arguments.size()));
         return selected;
     }
 
@@ -171,14 +171,14 @@ public enum KeySpec {
     }
 
     private static List<Integer> countedPairs(List<ByteBuffer> arguments) {
-        int count = arguments.isEmpty() ? 0 : parseCount(text(arguments.get(0)));
+        int count = arguments.isEmpty() ? 0 : parseCount(text(arguments.getFirst()));
         return range(1, Math.min(arguments.size(), 1 + 2 * count), 2);
     }
 
     private static int parseCount(String text) {
         try {
             return Integer.parseInt(text);
-        } catch (NumberFormatException e) {
+        } catch (NumberFormatException _) {
             return 0; // the server will say what is wrong
         }
     }

@@ -75,7 +75,7 @@ public record Redirect(Kind kind, int slot, @Nullable NodeAddress node, String t
         String[] words = error.split(" ", -1);
         try {
             return words.length > 1 ? Integer.parseInt(words[1]) : -1;
-        } catch (NumberFormatException e) {
+        } catch (NumberFormatException _) {
             return -1;
         }
     }
@@ -115,7 +115,7 @@ public record Redirect(Kind kind, int slot, @Nullable NodeAddress node, String t
                 return onSameHost.equals(from) ? null : onSameHost;
             }
             return translation.apply(new NodeAddress(host, port));
-        } catch (IllegalArgumentException e) {
+        } catch (IllegalArgumentException _) {
             return null;
         }
     }

@@ -138,7 +138,7 @@ public final class GroupCommit {
                     waitingByReplicaCount
                             .computeIfAbsent(
                                     group.requiredReplicas,
-                                    requiredReplicas -> new PriorityQueue<>(Comparator.comparingLong(Group::offset)))
+                                    _ -> new PriorityQueue<>(Comparator.comparingLong(Group::offset)))
                             .add(group);
                     maxAwaitedOffset = Math.max(maxAwaitedOffset, group.offset());
                     hasWaitingWrites = true;

@@ -83,7 +83,7 @@ final class KeyRepair {
     synchronized boolean sendOn(NodeLink link) {
         Map<Integer, List<ByteBuffer>> bySlot = new LinkedHashMap<>();
         for (ByteBuffer key : unsentKeys) {
-            bySlot.computeIfAbsent(shard.isCluster ? KeySlot.of(key) : -1, slot -> new ArrayList<>())
+            bySlot.computeIfAbsent(shard.isCluster ? KeySlot.of(key) : -1, _ -> new ArrayList<>())
                     .add(key);
         }
         unsentKeys.clear();

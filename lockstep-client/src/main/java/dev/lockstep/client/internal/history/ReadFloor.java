@@ -115,7 +115,7 @@ public final class ReadFloor implements CacheValidity.SessionProgress {
             return;
         }
         if (bucket == KeyBuckets.COUNT) {
-            unusedBucketsCell.updateAndGet(older -> cells.get(allKeysIndex));
+            unusedBucketsCell.updateAndGet(_ -> cells.get(allKeysIndex));
         } else {
             usedBuckets.accumulateAndGet(bucket / Long.SIZE, 1L << bucket, (bits, bit) -> bits | bit);
         }

@@ -186,7 +186,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         }
         RedisCommand<K, V, String> standIn = super.preProcessCommand(
                 new AsyncCommand<>(new Command<>(CommandType.MULTI, new StatusOutput<>(getCodec()))));
-        multi.onComplete((reply, failure) -> {
+        multi.onComplete((_, failure) -> {
             if (failure != null) {
                 failedMulti = () -> standIn.completeExceptionally(failure);
             }

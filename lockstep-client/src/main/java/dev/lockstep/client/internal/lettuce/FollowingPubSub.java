@@ -204,7 +204,7 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
             return false;
         }
         List<ByteBuffer> unwanted = parseChannels(command);
-        return unwanted.isEmpty() ? subscriptions.removeIf(any -> true) : subscriptions.removeAll(unwanted);
+        return unwanted.isEmpty() ? subscriptions.removeIf(_ -> true) : subscriptions.removeAll(unwanted);
     }
 
     private static boolean isKeyspaceChannel(ByteBuffer channel) {

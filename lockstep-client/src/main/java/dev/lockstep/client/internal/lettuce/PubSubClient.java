@@ -81,7 +81,7 @@ public final class PubSubClient implements AutoCloseable {
     private static final class Client extends LentClient {
 
         private volatile Function<RedisURI, CompletableFuture<?>> readyToConnect =
-                uri -> CompletableFuture.completedFuture(null);
+                _ -> CompletableFuture.completedFuture(null);
 
         Client(ClientResources resources) {
             super(resources, ApplicationLatencyRecorder::new, RECONNECT_DELAY);

@@ -118,7 +118,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     public boolean isDiscarded() {
         MultiOutput<byte[], byte[]> probe = new MultiOutput<>(ByteArrayCodec.INSTANCE);
         if (!events.isEmpty()) {
-            events.get(0).play(probe); // the later events are the replies of the commands
+            events.getFirst().play(probe); // the later events are the replies of the commands
         }
         return probe.get().wasDiscarded();
     }
@@ -209,7 +209,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     /** Whether the reply's first string equals the text. */
     public boolean startsWith(String text) {
         List<@Nullable ByteBuffer> strings = strings();
-        ByteBuffer first = strings.isEmpty() ? null : strings.get(0);
+        ByteBuffer first = strings.isEmpty() ? null : strings.getFirst();
         return first != null
                 && StandardCharsets.ISO_8859_1
                         .decode(first.duplicate())

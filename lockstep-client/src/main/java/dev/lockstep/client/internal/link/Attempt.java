@@ -106,7 +106,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
     }
 
     /** Ignores the outcome. */
-    public static final Callback IGNORE_REPLY = attempt -> {};
+    public static final Callback IGNORE_REPLY = _ -> {};
 
     @SuppressWarnings("unchecked") // Lettuce decodes into the output without looking at its type parameters
     private Attempt(

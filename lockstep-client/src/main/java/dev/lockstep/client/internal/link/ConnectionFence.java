@@ -47,7 +47,7 @@ public final class ConnectionFence {
         List<@Nullable String> runIds =
                 unfenced.stream().map(LinkIdentity::runId).distinct().toList();
         if (runIds.size() > MAX_PROCESSES) {
-            unfenced.removeIf(former -> Objects.equals(former.runId(), runIds.get(0)));
+            unfenced.removeIf(former -> Objects.equals(former.runId(), runIds.getFirst()));
         }
         return allKilled;
     }

@@ -139,7 +139,7 @@ public final class LinkOpener {
         String serverId = verifyOrThrow(handshake, verifier);
         Connection connection = handshake.connection();
         return withConnectTimeout(connection, send(connection, command))
-                .thenApply(done -> startLink(handshake, serverId, handler));
+                .thenApply(_ -> startLink(handshake, serverId, handler));
     }
 
     private NodeLink startLink(Handshake handshake, String serverId, NodeLink.Handler handler) {
@@ -159,7 +159,7 @@ public final class LinkOpener {
         if (!environment.topology().supportsHandshake()) {
             return withConnectTimeout(
                     connection,
-                    loaded.thenApply(pong -> new Handshake(connection, ReachedServer.of(address, null, null), null)));
+                    loaded.thenApply(_ -> new Handshake(connection, ReachedServer.of(address, null, null), null)));
         }
         // If the user may not run PING, repeat the handshake with INFO persistence as the loading check.
         return withConnectTimeout(
@@ -171,7 +171,7 @@ public final class LinkOpener {
     }
 
     private static boolean isForbidden(CompletableFuture<?> reply) {
-        return reply.handle((answer, failure) -> ErrorReplies.isUnsupportedOrDenied(ErrorReplies.of(failure)))
+        return reply.handle((_, failure) -> ErrorReplies.isUnsupportedOrDenied(ErrorReplies.of(failure)))
                 .getNow(false);
     }
 
@@ -192,7 +192,7 @@ public final class LinkOpener {
                 ErrorReplies.nullIfUnavailable(send(connection, InternalCommands.text(CommandType.INFO, "server")));
         var replication = ErrorReplies.nullIfUnavailable(
                 send(connection, InternalCommands.text(CommandType.INFO, "replication")));
-        return CompletableFuture.allOf(loaded, id, server, replication).thenCompose(done -> {
+        return CompletableFuture.allOf(loaded, id, server, replication).thenCompose(_ -> {
             ReachedServer reachedServer = ReachedServer.of(address, server.join(), replication.join())
                     .asSeenIn(environment.topology().current());
             Long clientId = id.join();
@@ -215,7 +215,7 @@ public final class LinkOpener {
             return CompletableFuture.completedFuture(null);
         }
         return send(connection, InternalCommands.text(CommandType.CLIENT, "INFO"))
-                .handle((line, refused) -> {
+                .handle((line, _) -> {
                     Matcher peer = PEER.matcher(line == null ? "" : line);
                     return peer.find() ? peer.group(1) : null;
                 });
@@ -240,7 +240,7 @@ public final class LinkOpener {
                     }
                 }),
                 () -> step.completeExceptionally(new TimeoutException("the server did not respond in time")));
-        return step.whenComplete((done, failure) -> {
+        return step.whenComplete((_, failure) -> {
             if (failure != null) {
                 connection.drop();
             }

@@ -140,7 +140,7 @@ public final class NodeLink implements Call.QueuingLink {
 
     /** Queues the calls of one caller together; false if the link has taken none of them. */
     public boolean sendAll(List<Call> calls) {
-        if (dead || calls.get(0).blocksEventLoopOf(connection)) {
+        if (dead || calls.getFirst().blocksEventLoopOf(connection)) {
             return false;
         }
         List<Attempt> attempts = new ArrayList<>(calls.size());
@@ -364,7 +364,7 @@ public final class NodeLink implements Call.QueuingLink {
 
     /** Gives up the attempts that are written and unanswered, and returns them, oldest first. */
     public List<Attempt> abandonAll() {
-        return abandon(attempt -> true);
+        return abandon(_ -> true);
     }
 
     /** As {@link #abandonAll}, for the attempts that match. */

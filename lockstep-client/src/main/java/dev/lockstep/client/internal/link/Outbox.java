@@ -44,8 +44,8 @@ final class Outbox {
             if (oldHead == CLOSED) {
                 return false;
             }
-            attempts.get(0).previous = (Attempt) oldHead;
-        } while (!head.compareAndSet(oldHead, attempts.get(attempts.size() - 1)));
+            attempts.getFirst().previous = (Attempt) oldHead;
+        } while (!head.compareAndSet(oldHead, attempts.getLast()));
         return true;
     }
 

@@ -184,7 +184,7 @@ final class TrackedLinkHandler implements NodeLink.Handler {
                 batch.reads.add(read);
                 expanded.add(new Attempt(
                         InternalCommands.number(
-                                CommandType.PTTL, read.call.request.arguments().get(0)),
+                                CommandType.PTTL, read.call.request.arguments().getFirst()),
                         link,
                         read));
             }

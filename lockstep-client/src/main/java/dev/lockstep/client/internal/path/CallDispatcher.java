@@ -75,7 +75,7 @@ public final class CallDispatcher {
     }
 
     SocketAddress tracingPeer() {
-        NodeAddress seed = core.environment.deployment().seeds().get(0);
+        NodeAddress seed = core.environment.deployment().seeds().getFirst();
         return InetSocketAddress.createUnresolved(seed.host(), seed.port());
     }
 

@@ -104,7 +104,7 @@ final class CallQueue {
         CompletableFuture<CommandTraits> traits = staticTraits.isKnown()
                 ? CompletableFuture.completedFuture(staticTraits)
                 : lookup.traitsOf(command.getType(), request);
-        return discovery == null ? traits : traits.thenCombine(discovery, (known, done) -> known);
+        return discovery == null ? traits : traits.thenCombine(discovery, (known, _) -> known);
     }
 
     /** Fails the calls that wait here or block in a server, since an application stops a consumer by closing its connection. */

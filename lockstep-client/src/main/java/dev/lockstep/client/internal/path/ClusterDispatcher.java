@@ -77,7 +77,7 @@ public final class ClusterDispatcher {
         Map<Integer, List<Integer>> bySlot = new LinkedHashMap<>();
         for (int keyIndex = 0; keyIndex < keyPositions.size(); keyIndex++) {
             int slot = KeySlot.of(arguments.get(keyPositions.get(keyIndex)));
-            bySlot.computeIfAbsent(slot, s -> new ArrayList<>()).add(keyIndex);
+            bySlot.computeIfAbsent(slot, _ -> new ArrayList<>()).add(keyIndex);
         }
         return bySlot;
     }
@@ -94,7 +94,7 @@ public final class ClusterDispatcher {
             throw crossSlotException(command.getType(), bySlot.keySet());
         }
         KeySpec spec = KeySpec.of(command.getType());
-        if (keyPositions.get(keyPositions.size() - 1) + spec.argumentsPerKey() > arguments.size()) {
+        if (keyPositions.getLast() + spec.argumentsPerKey() > arguments.size()) {
             throw new RefusedException(
                     command.getType() + " was not sent: wrong number of arguments. The last key has no value");
         }
@@ -114,7 +114,7 @@ public final class ClusterDispatcher {
             calls.add(dispatcher.newCall(
                     part,
                     request,
-                    keyIndexes.size() == 1 && keyPositions.get(0) == 0 ? traits.withSingleKey() : traits,
+                    keyIndexes.size() == 1 && keyPositions.getFirst() == 0 ? traits.withSingleKey() : traits,
                     slot));
         });
         calls.forEach(call -> dispatcher.submit(call, null));
@@ -168,7 +168,8 @@ public final class ClusterDispatcher {
             // both directions.
             ShardScan scan = ShardScan.fromCursor(text(arguments.get(0)), routes.requireShards("SCAN"));
             EncodedRequest step = scan.request(arguments);
-            SplitCommand split = new SplitCommand(command, (parts, target) -> scan.writeReply(parts.get(0), target));
+            SplitCommand split =
+                    new SplitCommand(command, (parts, target) -> scan.writeReply(parts.getFirst(), target));
             CommandPart part = new CommandPart(CommandType.SCAN, step, List.of(), scan::description, split);
             split.add(part);
             dispatcher.submit(dispatcher.newCall(part, step, traits, -1), scan.shard());

@@ -45,7 +45,7 @@ public final class CommandLookup {
             Set<String> subcommands = new HashSet<>();
             for (Object entry : listAt(command, SUBCOMMANDS_INDEX)) {
                 if (entry instanceof List<?> subcommand && isReadOnly(subcommand)) {
-                    String name = String.valueOf(subcommand.get(0)); // "container|subcommand"
+                    String name = String.valueOf(subcommand.getFirst()); // "container|subcommand"
                     subcommands.add(name.substring(name.indexOf('|') + 1).toUpperCase(Locale.ROOT));
                 }
             }
@@ -75,7 +75,7 @@ public final class CommandLookup {
         CommandTraits traits(EncodedRequest request) {
             List<String> arguments = readOnlySubcommands.isEmpty() ? List.of() : request.argumentStrings();
             boolean subcommandReads = !arguments.isEmpty()
-                    && readOnlySubcommands.contains(arguments.get(0).toUpperCase(Locale.ROOT));
+                    && readOnlySubcommands.contains(arguments.getFirst().toUpperCase(Locale.ROOT));
             return CommandTraits.ofFlags(readOnly || subcommandReads, blocking);
         }
 
@@ -138,8 +138,7 @@ public final class CommandLookup {
         }
         CompletableFuture<Flags> result = new CompletableFuture<>();
         // The reply to a pending lookup may have arrived since the cache was read.
-        CompletableFuture<Flags> shared =
-                pending.computeIfAbsent(name, absent -> cache.containsKey(name) ? null : result);
+        CompletableFuture<Flags> shared = pending.computeIfAbsent(name, _ -> cache.containsKey(name) ? null : result);
         if (shared != result) {
             // Either another lookup is in flight and is shared, or (null) the flags are cached by now.
             return shared != null ? shared : flagsOf(type, pending, sender);

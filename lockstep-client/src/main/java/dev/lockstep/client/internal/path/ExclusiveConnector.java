@@ -92,7 +92,7 @@ final class ExclusiveConnector {
     private void await(CallPolicy policy) {
         boolean interrupted = false;
         CompletableFuture<?> rejection = core.registerWaitingThread(Math.max(0, slotOfKeys.getAsInt()), null, policy);
-        rejection.whenComplete((never, failure) -> {
+        rejection.whenComplete((_, failure) -> {
             if (failure instanceof NotSentException) {
                 result.completeExceptionally(
                         new NoPrimaryException("Cannot open an exclusive connection: " + failure.getMessage()));
@@ -103,7 +103,7 @@ final class ExclusiveConnector {
                 interrupted |= Thread.interrupted();
                 core.environment
                         .scheduler()
-                        .await(result, Math.min(WAIT_NANOS, Math.max(POLL_NANOS, deadlineNanos - core.nowNanos())));
+                        .await(result, Math.clamp(deadlineNanos - core.nowNanos(), POLL_NANOS, WAIT_NANOS));
             }
         } finally {
             rejection.cancel(false);
@@ -154,7 +154,7 @@ final class ExclusiveConnector {
                                 // Connecting takes locks of the event loops.
                                 .thenComposeAsync(shard.context.opener::connect, shard.context.scheduler::execute)
                                 .thenAccept(handshake -> onConnected(handshake, shard, slot, loginId)))
-                .whenComplete((done, failure) -> {
+                .whenComplete((_, failure) -> {
                     if (failure != null) {
                         lastFailure = "connecting to " + primary + " failed (" + Causes.rootMessage(failure) + ")";
                         shard.context.requestProbe(primary, "cannot open an exclusive connection");

@@ -277,14 +277,14 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
             close();
             return;
         }
-        Outgoing first = speculative.isEmpty() ? outbox.element() : speculative.get(0);
+        Outgoing first = speculative.isEmpty() ? outbox.element() : speculative.getFirst();
         target.close();
         target.shard.idleExclusives.clear(); // the others have been idle for longer
         target.shard.context.requestProbe(target.address(), "an idle exclusive connection failed");
         CompletableFuture<ExclusiveConnector.BorrowedLink> next =
                 ExclusiveConnector.connect(core, borrowed.slot(), first.call());
         replacement = next;
-        next.whenComplete((opened, failure) -> {
+        next.whenComplete((opened, _) -> {
             if (opened != null) {
                 opened.link().lendTo(this);
                 link = opened.link();
@@ -314,7 +314,7 @@ final class ExclusiveWriter implements ExclusiveLink.Borrower {
             target.release(validated ? core.nowNanos() : idleSinceNanos());
         } else {
             var reply = new AsyncCommand<>(InternalCommands.text(CommandType.UNWATCH));
-            reply.whenComplete((ok, failure) -> {
+            reply.whenComplete((_, failure) -> {
                 if (failure != null) {
                     target.close();
                 }

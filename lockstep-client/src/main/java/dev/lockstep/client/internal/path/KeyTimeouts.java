@@ -39,7 +39,7 @@ final class KeyTimeouts {
         List<ByteBuffer> arguments = request.arguments();
         List<Integer> keyPositions = KeySpec.of(command.getType()).keyPositions(arguments);
         for (Limit limit : limits) {
-            if (!keyPositions.isEmpty() && limit.covers(arguments.get(keyPositions.get(0)))) {
+            if (!keyPositions.isEmpty() && limit.covers(arguments.get(keyPositions.getFirst()))) {
                 return limit.timeout.toNanos() < policy.timeoutNanos() ? policy.withTimeout(limit.timeout) : policy;
             }
         }

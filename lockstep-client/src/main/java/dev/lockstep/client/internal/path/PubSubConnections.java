@@ -28,7 +28,6 @@ import io.netty.util.concurrent.FastThreadLocalThread;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
@@ -107,7 +106,7 @@ public final class PubSubConnections {
          */
         synchronized void onSilence(int silentTicks) {
             if (silentTicks == 1) {
-                Future<String> unused = connection.ping();
+                var _ = connection.ping();
             }
             unansweredTicks = silentTicks > 1 && shard.context.isReachable(address()) ? unansweredTicks + 1 : 0;
             if (unansweredTicks >= MIN_UNANSWERED_TICKS
@@ -226,7 +225,7 @@ public final class PubSubConnections {
             }
             // Closes after a delay, or a least-connections load balancer would pick the same wrong server again.
             scheduler.schedule(PollBudget.MISMATCH_LINGER_NANOS, () -> {
-                CompletableFuture<Void> unused = connection.closeAsync();
+                var _ = connection.closeAsync();
             });
         }
     }
@@ -306,7 +305,7 @@ public final class PubSubConnections {
                 CompletableFuture<Void> synced = notifications.syncSubscriptions(routes.shards(), entry.shard);
                 if (!(Thread.currentThread() instanceof FastThreadLocalThread)) { // an event loop must not wait
                     synced.orTimeout(deployment.timeout().toMillis(), TimeUnit.MILLISECONDS)
-                            .exceptionally(e -> null) // the next tick tries again
+                            .exceptionally(_ -> null) // the next tick tries again
                             .join();
                 }
             });
@@ -354,7 +353,7 @@ public final class PubSubConnections {
         if (owner == null) {
             return; // the slot has no owner now
         }
-        ShardRoute shard = shards.contains(owner) ? owner : shards.get(0);
+        ShardRoute shard = shards.contains(owner) ? owner : shards.getFirst();
         NodeAddress address = shard.primary.target();
         entry.shard = shard;
         if (address != null && !isAt(entry.uri, address)) {

@@ -144,7 +144,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         CompletableFuture<?> threadLimitRejection = core.registerWaitingThread(0, shard, core.policy);
         CompletableFuture<Void> resolved = new CompletableFuture<>();
         mark.whenResolved(() -> resolved.complete(null));
-        threadLimitRejection.whenComplete((never, rejection) -> resolved.complete(null));
+        threadLimitRejection.whenComplete((_, _) -> resolved.complete(null));
         // Makes the connection send INFO without delay, which resolves the mark.
         shard.primary.trackPositionEagerly();
         core.environment.scheduler().await(resolved, timeout.toNanos());
@@ -252,7 +252,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             floors.forShard(rollbackShard.history).reportRollback();
         } else {
             boolean known = shards.stream().anyMatch(shard -> shard.history.knowsHistoryOf(position));
-            floors.forShard(shards.get(0).history).reportRollbackOfUnknownShard(position, known);
+            floors.forShard(shards.getFirst().history).reportRollbackOfUnknownShard(position, known);
         }
     }
 }

@@ -30,7 +30,7 @@ record ShardScan(ShardRoute shard, List<ShardRoute> shards, String cursor) {
         shards.sort(Comparator.comparing(ShardRoute::name));
         int dash = cursor.lastIndexOf('-');
         if (dash < 0 && cursor.equals(ZERO_CURSOR)) {
-            return new ShardScan(shards.get(0), shards, ZERO_CURSOR);
+            return new ShardScan(shards.getFirst(), shards, ZERO_CURSOR);
         }
         for (ShardRoute shard : shards) {
             if (dash > 0 && shard.name().equals(cursor.substring(0, dash))) {
@@ -55,7 +55,7 @@ record ShardScan(ShardRoute shard, List<ShardRoute> shards, String cursor) {
 
     /** Replays the shard's reply with the cursor of the whole iteration. */
     void writeReply(CommandPart step, CommandOutput<?, ?, ?> target) {
-        ByteBuffer replyCursor = step.reply().strings().get(0);
+        ByteBuffer replyCursor = step.reply().strings().getFirst();
         String shardCursor = replyCursor == null
                 ? ZERO_CURSOR
                 : StandardCharsets.US_ASCII.decode(replyCursor.duplicate()).toString();

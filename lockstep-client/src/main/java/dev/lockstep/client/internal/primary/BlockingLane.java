@@ -218,7 +218,7 @@ public final class BlockingLane implements CallDestination {
         public void beforeWrite(List<Attempt> batch, NodeLink link, long nowNanos) {
             if (batch.isEmpty()) {
                 release(link); // the call has ended before it was written
-            } else if (batch.get(0).call != null) {
+            } else if (batch.getFirst().call != null) {
                 batch.add(0, new Attempt(delivery.newPing(nowNanos), link, pong -> delivery.onReply(pong.error())));
             }
         }

@@ -89,7 +89,7 @@ final class HalfOpenCheck {
             return nowNanos - probeSucceededAtNanos >= GRACE_NANOS;
         }
         if (currentProbe == null || nowNanos - probeStartedAtNanos > PROBE_TIMEOUT_NANOS) {
-            startProbe(link, unanswered.get(0).keys(), nowNanos);
+            startProbe(link, unanswered.getFirst().keys(), nowNanos);
         }
         return false;
     }
@@ -101,7 +101,7 @@ final class HalfOpenCheck {
         probeStartedAtNanos = nowNanos;
         List<?> probeKeys =
                 keys.isEmpty() ? List.of("__lockstep__") : keys.subList(0, Math.min(keys.size(), MAX_PROBE_KEYS));
-        shard.opener.connect(link.address).whenComplete((handshake, failure) -> {
+        shard.opener.connect(link.address).whenComplete((handshake, _) -> {
             if (handshake != null && !isSameServer(link, handshake.reachedServer())) {
                 shard.reportConnection(handshake.reachedServer(), false);
                 shard.opener.closeLater(handshake); // another server's behaviour proves nothing
@@ -138,7 +138,7 @@ final class HalfOpenCheck {
         CompletableFuture<Boolean> allExecuted = CompletableFuture.completedFuture(true);
         for (Object key : keys) {
             CompletableFuture<Boolean> executed = send(target, InternalCommands.number(CommandType.PFCOUNT, key))
-                    .handle((count, failure) -> failure == null
+                    .handle((_, failure) -> failure == null
                             || String.valueOf(ErrorReplies.of(failure)).startsWith("WRONGTYPE"));
             allExecuted = allExecuted.thenCombine(executed, Boolean::logicalAnd);
         }
@@ -147,7 +147,7 @@ final class HalfOpenCheck {
         return allExecuted.thenCompose(all -> (all || shard.closesAtUnknownCommands())
                 ? CompletableFuture.completedFuture(true)
                 : send(target, InternalCommands.text(CommandType.INFO, "clients"))
-                        .handle((clients, failure) ->
+                        .handle((clients, _) ->
                                 clients == null || new InfoText(clients).number("blocked_clients", 0) == 0));
     }
 

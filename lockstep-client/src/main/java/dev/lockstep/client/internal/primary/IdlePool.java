@@ -72,7 +72,7 @@ public final class IdlePool<T> {
     }
 
     public void clear() {
-        poll(any -> false);
+        poll(_ -> false);
     }
 
     public void close() {

@@ -63,7 +63,7 @@ final class PausedWriteCheck {
             return;
         }
         CompletableFuture<Boolean> paused = new CompletableFuture<>();
-        shard.opener.connect(link.address).whenComplete((handshake, failure) -> {
+        shard.opener.connect(link.address).whenComplete((handshake, _) -> {
             if (handshake != null) {
                 handshake.connection().drop();
             }
@@ -78,7 +78,7 @@ final class PausedWriteCheck {
         return !silentAsPrimary
                 && link.wasClosedByServer()
                 && unanswered.stream().anyMatch(LossOutcome::failsIfLost)
-                && (link.lastReadAtNanos() - unanswered.get(0).sentAtNanos <= 0
+                && (link.lastReadAtNanos() - unanswered.getFirst().sentAtNanos <= 0
                         || shard.scheduler.nowNanos() - link.lastReadAtNanos() >= MIN_QUIET_NANOS);
     }
 

@@ -178,7 +178,7 @@ final class PrimaryOpener {
                     }
                     return newLink;
                 })
-                .whenComplete((same, failure) -> {
+                .whenComplete((_, failure) -> {
                     if (failure != null) {
                         newLink.close();
                     }
@@ -195,7 +195,7 @@ final class PrimaryOpener {
             return CompletableFuture.completedFuture(newLink);
         }
         CompletableFuture<NodeLink> done = new CompletableFuture<>();
-        shard.opener.connect(formerPrimary).whenComplete((handshake, failure) -> {
+        shard.opener.connect(formerPrimary).whenComplete((handshake, _) -> {
             if (handshake != null) {
                 handshake.connection().drop();
                 lastPrimary.recordFinalPosition(handshake.reachedServer(), done::isDone);

@@ -92,7 +92,7 @@ final class ProxyRefusals {
             if (callKeys.isEmpty()) {
                 return List.of(); // a call without keys may not need the unavailable backend
             }
-            probeKeys.add(callKeys.get(0));
+            probeKeys.add(callKeys.getFirst());
         }
         return probeKeys.stream().distinct().toList();
     }
@@ -115,7 +115,7 @@ final class ProxyRefusals {
         }
         link.send(
                 InternalCommands.text(CommandType.PING),
-                pong -> (noBackendReplied.get() ? onUnavailable : onAvailable).run());
+                _ -> (noBackendReplied.get() ? onUnavailable : onAvailable).run());
     }
 
     /** The proxy's error; null while no call waits for it. */

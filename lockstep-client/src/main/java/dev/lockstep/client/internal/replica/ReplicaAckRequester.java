@@ -99,9 +99,7 @@ final class ReplicaAckRequester implements NodeLink.Handler, Attempt.Callback {
         } else if (address == null) {
             endRound(null);
         } else {
-            shard.opener
-                    .open(address, primary::verifyServer, this)
-                    .whenComplete((newLink, failure) -> onOpened(newLink));
+            shard.opener.open(address, primary::verifyServer, this).whenComplete((newLink, _) -> onOpened(newLink));
         }
     }
 

@@ -103,7 +103,7 @@ public final class ExclusiveLink {
     /** The PING to write before a blocking command; see {@link DeliveryCheck}. Runs on the event loop. */
     public RedisCommand<?, ?, ?> newDeliveryPing() {
         var ping = new AsyncCommand<>(delivery.newPing(shard.context.scheduler.nowNanos()));
-        ping.whenComplete((reply, failure) -> delivery.onReply(ping.getError()));
+        ping.whenComplete((_, _) -> delivery.onReply(ping.getError()));
         return ping;
     }
 

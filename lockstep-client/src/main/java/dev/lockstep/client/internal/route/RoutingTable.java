@@ -49,7 +49,7 @@ public final class RoutingTable {
 
     /** See {@link RouteContext#whenResubscribed}. */
     public volatile Function<ShardRoute, CompletableFuture<?>> whenResubscribed =
-            shard -> CompletableFuture.completedFuture(null);
+            _ -> CompletableFuture.completedFuture(null);
 
     final Environment environment;
     final FailoverCheck failover;

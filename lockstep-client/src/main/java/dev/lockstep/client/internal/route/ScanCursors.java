@@ -36,7 +36,7 @@ final class ScanCursors {
 
     private static String cursorKey(Call call, String shard, String cursor) {
         List<String> arguments = call.request.argumentStrings();
-        String scanned = hasKey(call) && !arguments.isEmpty() ? arguments.get(0) : shard;
+        String scanned = hasKey(call) && !arguments.isEmpty() ? arguments.getFirst() : shard;
         return call.name() + '\n' + scanned + '\n' + cursor;
     }
 
@@ -51,7 +51,7 @@ final class ScanCursors {
     private static String cursorOf(CommandOutput<?, ?, ?> output) {
         // In a cluster SCAN, the output is a buffered raw reply (Recording), whose first string is the cursor.
         if (output instanceof Recording reply && !reply.strings().isEmpty()) {
-            ByteBuffer first = reply.strings().get(0);
+            ByteBuffer first = reply.strings().getFirst();
             return first == null
                     ? "0"
                     : StandardCharsets.US_ASCII.decode(first.duplicate()).toString();

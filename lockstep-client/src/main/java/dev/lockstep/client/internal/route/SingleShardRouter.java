@@ -26,7 +26,7 @@ final class SingleShardRouter implements Router {
     }
 
     private ShardRoute shard() {
-        return shards.get(0);
+        return shards.getFirst();
     }
 
     @Override

@@ -83,7 +83,7 @@ final class SlotOwnershipCheck {
         List<NodeLine> lines;
         try {
             lines = clusterNodes == null ? List.of() : NodeLine.parseAll(clusterNodes);
-        } catch (IllegalArgumentException e) {
+        } catch (IllegalArgumentException _) {
             return null; // the topology reports such a reply
         }
         List<NodeLine> primaries = lines.stream()

@@ -166,7 +166,7 @@ final class SlotRoutes {
                 SlotHandoff created = assign(slot, to);
                 if (created != null) {
                     handoffsBySource
-                            .computeIfAbsent(Objects.requireNonNull(created.source), shard -> new HashMap<>())
+                            .computeIfAbsent(Objects.requireNonNull(created.source), _ -> new HashMap<>())
                             .put(slot, created);
                 }
             }

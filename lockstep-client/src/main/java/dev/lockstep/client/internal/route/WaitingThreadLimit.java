@@ -143,7 +143,7 @@ public final class WaitingThreadLimit implements DeadlineSweeper.Limiter {
         for (StalledCall stalled : calls) {
             Call call = stalled.call;
             Group counted = sharedByShards ? new Group(null, stalled.group.blocking) : stalled.group;
-            Set<Thread> admitted = admittedByGroup.computeIfAbsent(counted, absent -> new HashSet<>());
+            Set<Thread> admitted = admittedByGroup.computeIfAbsent(counted, _ -> new HashSet<>());
             if (admitted.size() < maxThreads) {
                 admitted.add(call.caller);
             } else if (!admitted.contains(call.caller) && reject(call, stalled.group.shard, maxThreads, nowNanos)) {

@@ -8,7 +8,7 @@ import java.util.concurrent.CompletableFuture;
 public final class SystemScheduler implements Scheduler, AutoCloseable {
 
     private final TimerThread timer =
-            new TimerThread(task -> new Thread(task, "lockstep-client-timer"), System::nanoTime);
+            new TimerThread(Thread.ofPlatform().name("lockstep-client-timer").factory(), System::nanoTime);
     private final TimerThread worker =
             new TimerThread(new DefaultThreadFactory("lockstep-client-worker"), System::nanoTime);
 
@@ -31,7 +31,7 @@ public final class SystemScheduler implements Scheduler, AutoCloseable {
     public void await(CompletableFuture<?> future, long timeoutNanos) {
         try {
             StallAwareTimeout.isDoneWithin(future, timeoutNanos);
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
     }

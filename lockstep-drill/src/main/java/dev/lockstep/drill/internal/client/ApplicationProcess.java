@@ -60,7 +60,7 @@ final class ApplicationProcess implements ClientApplication {
         NodeRoles currentRoles = roles.get();
         if (!currentRoles.equals(sentRoles)) {
             sentRoles = currentRoles;
-            var unusedReply = pod.execute(program -> program.updateRoles(currentRoles));
+            var _ = pod.execute(program -> program.updateRoles(currentRoles));
         }
     }
 

@@ -29,7 +29,7 @@ final class AppliedTwiceChecker implements Checker {
         for (RecordedCall call : history.calls()) {
             if (call.op() == Op.INCREMENT) {
                 checkedCount += call.ok() ? 1 : 0;
-                counters.computeIfAbsent(call.key(), key -> new CounterState())
+                counters.computeIfAbsent(call.key(), _ -> new CounterState())
                         .onIncrement(call, history.key(call), violations);
             }
         }

@@ -61,7 +61,7 @@ final class AvailabilityChecker {
                     continue;
                 }
                 checkedCount++;
-                if (read.failure() != null || read.returnedNanos() > checkTimesNanos.get(checkTimesNanos.size() - 1)) {
+                if (read.failure() != null || read.returnedNanos() > checkTimesNanos.getLast()) {
                     violations.add(violation(read, laterChecksNanos.size()));
                 }
             }

@@ -205,7 +205,7 @@ final class AvailabilityProbe implements FaultObserver, DrillRunner.Resource {
                             .thenCombine(
                                     replica.info("replication"),
                                     (read, info) -> value.equals(read) && isReplicaAt(required, info))
-                            .exceptionally(failure -> false)
+                            .exceptionally(_ -> false)
                             .toCompletableFuture()
                             .completeOnTimeout(false, SETUP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS))
                     .toList();

@@ -50,7 +50,7 @@ final class CallQuota implements FaultObserver {
     @Override
     public boolean needsMoreCalls(FaultWindow window) {
         Progress progress =
-                progressByFault.computeIfAbsent(new FaultId(window.kind(), window.fromNanos()), id -> new Progress());
+                progressByFault.computeIfAbsent(new FaultId(window.kind(), window.fromNanos()), _ -> new Progress());
         if (progress.missingCalls == 0) {
             return false;
         }

@@ -34,7 +34,7 @@ interface ClientAdapter extends AutoCloseable {
             boolean basicCallsOnly) {
 
         String uri() {
-            return uris.get(0);
+            return uris.getFirst();
         }
     }
 

@@ -169,7 +169,7 @@ public final class ClientTable {
         // Leave out writes that were executed, but not confirmed by replicas in time. The table has a separate row for
         // them.
         failures.computeIfPresent(
-                LockstepAdapter.NOT_DURABLE, (reason, count) -> count - Math.max(0, figures.unconfirmed()));
+                LockstepAdapter.NOT_DURABLE, (_, count) -> count - Math.max(0, figures.unconfirmed()));
         return failures.entrySet().stream()
                 .filter(failure -> failure.getValue() > 0)
                 .sorted(Map.Entry.<String, Long>comparingByValue().reversed().thenComparing(Map.Entry.comparingByKey()))

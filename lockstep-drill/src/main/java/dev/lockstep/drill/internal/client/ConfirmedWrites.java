@@ -21,7 +21,7 @@ final class ConfirmedWrites {
         for (RecordedCall call : history.calls()) {
             if (call.op() == Op.WRITE && call.ok()) {
                 writesByKeyId
-                        .computeIfAbsent(call.key(), key -> new ArrayList<>())
+                        .computeIfAbsent(call.key(), _ -> new ArrayList<>())
                         .add(call);
             }
         }

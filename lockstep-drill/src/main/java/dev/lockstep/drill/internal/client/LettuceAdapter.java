@@ -47,7 +47,7 @@ final class LettuceAdapter implements ClientAdapter {
         this.primaryOnly = primaryOnly;
         // The latency recorder is used only to count the GETs that a replica served, since it sees each command's
         // server.
-        CommandLatencyRecorder recorder = (local, remote, command, firstResponse, completion) -> {
+        CommandLatencyRecorder recorder = (_, remote, command, _, _) -> {
             if (!primaryOnly
                     && command == CommandType.GET
                     && remote instanceof InetSocketAddress address

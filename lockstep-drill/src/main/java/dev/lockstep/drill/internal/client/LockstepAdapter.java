@@ -121,7 +121,7 @@ final class LockstepAdapter implements ClientAdapter {
     }
 
     static Deployment deployment(List<String> uris, Duration timeout) {
-        return Deployment.parse(uris.get(0)).toBuilder()
+        return Deployment.parse(uris.getFirst()).toBuilder()
                 .seeds(uris.stream()
                         .flatMap(uri -> Deployment.parse(uri).seeds().stream())
                         .toList())

@@ -68,7 +68,7 @@ final class LossChecker implements Checker {
             if (reportedCount < requiredReportCount(writes, needsNoReport)) {
                 unreportedLosses.add(new Violation(
                         Anomaly.LOSS_NOT_REPORTED,
-                        lost.get(lost.size() - 1).returnedNanos(),
+                        lost.getLast().returnedNanos(),
                         "Key '" + key.name() + "' lost " + Plural.of(lost.size(), "acknowledged write")
                                 + ", of which the client reported " + reportedCount
                                 + (reportsLosses ? "" : ". Failovers do not explain all of the losses")));

@@ -204,7 +204,7 @@ final class SessionChecker implements Checker {
                     return; // the call may have relied on data that the rollback removed
                 }
             }
-            Floor floor = floors.computeIfAbsent(new SessionKey(session, call.key()), entry -> new Floor());
+            Floor floor = floors.computeIfAbsent(new SessionKey(session, call.key()), _ -> new Floor());
             if (!reportsLosses || !history.guarantees(Promise.NO_LATE_WRITE)) {
                 floor.allCalls.add(call);
             }

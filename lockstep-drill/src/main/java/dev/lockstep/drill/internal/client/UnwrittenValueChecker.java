@@ -58,7 +58,7 @@ final class UnwrittenValueChecker implements Checker {
                 lastReturnNanos = Math.max(lastReturnNanos, call.returnedNanos());
                 if (call.op() == Op.WRITE || call.op().isAppend()) {
                     writesByKeyAndValue
-                            .computeIfAbsent(call.key(), key -> new HashMap<>())
+                            .computeIfAbsent(call.key(), _ -> new HashMap<>())
                             .put(call.value(), call);
                 }
             }

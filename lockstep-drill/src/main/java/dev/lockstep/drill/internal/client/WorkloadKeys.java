@@ -102,7 +102,7 @@ final class WorkloadKeys {
         try {
             long number = Long.parseLong(text);
             return number > 0 ? number : RecordedCall.FOREIGN;
-        } catch (NumberFormatException e) {
+        } catch (NumberFormatException _) {
             return RecordedCall.FOREIGN;
         }
     }

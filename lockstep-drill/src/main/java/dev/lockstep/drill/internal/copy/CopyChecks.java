@@ -161,7 +161,7 @@ final class CopyChecks {
         Map<String, String> violations = new TreeMap<>();
         sums.forEach((key, sum) -> {
             KeyContent content = target.get(key);
-            long value = content == null ? 0 : Long.parseLong(content.elements().get(0));
+            long value = content == null ? 0 : Long.parseLong(content.elements().getFirst());
             if (value < sum.acknowledged() || value > sum.acknowledged() + sum.uncertain()) {
                 violations.put(
                         key,
@@ -220,7 +220,7 @@ final class CopyChecks {
             if (content.type().equals("list") && key.startsWith(CopyWorkload.LIST + ":")) {
                 content.elements()
                         .forEach(element -> listsByElement
-                                .computeIfAbsent(element, e -> new ArrayList<>())
+                                .computeIfAbsent(element, _ -> new ArrayList<>())
                                 .add(key));
             }
         });

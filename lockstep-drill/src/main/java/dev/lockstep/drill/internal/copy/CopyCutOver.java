@@ -172,9 +172,9 @@ final class CopyCutOver {
             return result;
         } catch (ExecutionException e) {
             violations.add("the cut-over failed: " + Causes.message(Objects.requireNonNullElse(e.getCause(), e)));
-        } catch (TimeoutException e) {
+        } catch (TimeoutException _) {
             violations.add("the cut-over did not finish within " + Formats.duration(CUT_OVER_TIMEOUT) + "; last step: "
-                    + (steps.isEmpty() ? "none" : steps.get(steps.size() - 1)));
+                    + (steps.isEmpty() ? "none" : steps.getLast()));
         } finally {
             thread.interrupt();
             thread.join(EXIT_TIMEOUT.toMillis());
@@ -213,7 +213,7 @@ final class CopyCutOver {
                 }
             }
         }
-        CutOverOrder.reopenSource(Deployment.parse(source.side().uri()), warning -> {});
+        CutOverOrder.reopenSource(Deployment.parse(source.side().uri()), _ -> {});
     }
 
     /**

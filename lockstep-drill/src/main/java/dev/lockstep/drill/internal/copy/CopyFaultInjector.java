@@ -93,16 +93,14 @@ final class CopyFaultInjector {
         }
         long startNanos = waiter.nanoClock().getAsLong();
         SyncProgress.Phase phase = copiers.state().phase();
-        Thread killerThread = new Thread(
-                () -> {
-                    try {
-                        TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis() / 2 + planned.selector() % 700);
-                        replaceCopier(planned.selector());
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
-                    }
-                },
-                "drill-killer");
+        Thread killerThread = Thread.ofPlatform().name("drill-killer").unstarted(() -> {
+            try {
+                TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis() / 2 + planned.selector() % 700);
+                replaceCopier(planned.selector());
+            } catch (InterruptedException _) {
+                Thread.currentThread().interrupt();
+            }
+        });
         // Some faults also kill the copier halfway through. Faults that stop the writer do this in their own method.
         boolean killsMeanwhile = planned.alsoKillsCopier() && !planned.has(Trait.STOPS_WRITES);
         if (killsMeanwhile) {
@@ -241,7 +239,7 @@ final class CopyFaultInjector {
                 .filter(replica ->
                         CopySide.replicationField(replica, "connected_slaves").equals("0"))
                 .findFirst()
-                .orElse(replicas.get(0));
+                .orElse(replicas.getFirst());
         List<LocalServer> others =
                 replicas.stream().filter(replica -> !replica.equals(successor)).toList();
         others.forEach(replica -> replica.command("CONFIG", "SET", "replica-priority", "0"));

@@ -5,7 +5,6 @@ import dev.lockstep.drill.CopyResult;
 import dev.lockstep.drill.internal.copy.CopyFaultTable.Trait;
 import dev.lockstep.drill.internal.copy.CopyPlan.InjectionPhase;
 import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
-import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.drill.internal.report.Formats;
@@ -67,7 +66,8 @@ final class CopyFaults implements DrillRunner.Faults {
 
     /** Runs the plan's tracks (sequences of faults) in parallel. */
     private void runTracks() throws InterruptedException {
-        ExecutorService threads = Executors.newCachedThreadPool(task -> Daemons.create("drill-faults", task));
+        ExecutorService threads = Executors.newCachedThreadPool(
+                Thread.ofPlatform().name("drill-faults").daemon().factory());
         try {
             List<Callable<Boolean>> tracks = plan.tracks().stream()
                     .<Callable<Boolean>>map(track -> () -> {
@@ -97,7 +97,7 @@ final class CopyFaults implements DrillRunner.Faults {
                     planned.has(Trait.TARGETS_MEMBER) ? List.of(copiers.get(planned.selector())) : copiers.all();
             if (planned.phase() == InjectionPhase.FULL_COPY) {
                 waiter.tryAwait(
-                        () -> hasCopiedFraction(awaited.get(0).state(), planned.copiedFraction()), LIVE_TIMEOUT);
+                        () -> hasCopiedFraction(awaited.getFirst().state(), planned.copiedFraction()), LIVE_TIMEOUT);
             } else {
                 awaitLive(
                         () -> awaited.stream().anyMatch(copier -> copier.state().isLive()));

@@ -168,7 +168,7 @@ final class CopyPromotion {
                     step.run(random);
                     TimeUnit.MILLISECONDS.sleep(1);
                 }
-            } catch (InterruptedException e) {
+            } catch (InterruptedException _) {
                 // The source is lost.
             } catch (RuntimeException e) {
                 if (!isSourceLost) {
@@ -212,7 +212,7 @@ final class CopyPromotion {
         List<String> errors = new ArrayList<>();
         String outcome = "the promotion failed";
         try {
-            PromotionResult result = promotion.run(line -> {});
+            PromotionResult result = promotion.run(_ -> {});
             target.removeLatency();
             errors.addAll(result.refusals());
             List<Instant> times = result.shards().stream()

@@ -61,9 +61,7 @@ final class CopyTimeline {
         boolean phaseChanged = state.phase() != lastPhase;
         lastPhase = state.phase();
         long writes = source.acknowledgedCount();
-        if (phaseChanged
-                || samples.isEmpty()
-                || nowNanos - samples.get(samples.size() - 1).atNanos() > SAMPLE_INTERVAL_NANOS) {
+        if (phaseChanged || samples.isEmpty() || nowNanos - samples.getLast().atNanos() > SAMPLE_INTERVAL_NANOS) {
             samples.add(new CopyResult.Sample(nowNanos, state.phase(), state.lagBytes(), state.lagMillis(), writes));
         }
         if (nowNanos - lastProgressNanos > PROGRESS_INTERVAL_NANOS) {

@@ -154,7 +154,7 @@ final class CopyVerifier {
             // Unsettled keys kept changing, so they could not be compared.
             if (result.unsettled() > 0) {
                 markInconclusive("lockstep verify could not compare " + Plural.of(result.unsettled(), "key")
-                        + ", including '" + result.unsettledKeys().get(0).key()
+                        + ", including '" + result.unsettledKeys().getFirst().key()
                         + "'. This can happen when a key keeps changing");
             }
             inconclusiveReasons.addAll(result.doubts());
@@ -170,7 +170,7 @@ final class CopyVerifier {
                         + (finding.evidence().isEmpty()
                                 ? ""
                                 : (finding.found() == 1 ? " (" : " (for example, ")
-                                        + finding.evidence().get(0) + ")"))
+                                        + finding.evidence().getFirst() + ")"))
                 .toList();
         if (!invalidReasons.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, invalidReasons);

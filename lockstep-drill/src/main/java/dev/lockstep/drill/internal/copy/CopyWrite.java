@@ -30,7 +30,7 @@ final class CopyWrite {
     }
 
     static CopyWrite of(SampleLoad.Command command) {
-        CopyWrite write = of(command.words().get(0));
+        CopyWrite write = of(command.words().getFirst());
         command.words().stream().skip(1).forEach(arg -> write.args.add(new Argument(arg, arg.equals(command.key()))));
         return write;
     }
@@ -108,7 +108,7 @@ final class CopyWrite {
                         .findFirst()
                         .orElseThrow()
                         .text()
-                : parts.get(0).firstKey();
+                : parts.getFirst().firstKey();
     }
 
     @Override

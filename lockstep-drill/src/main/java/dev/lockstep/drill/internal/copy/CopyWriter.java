@@ -195,7 +195,7 @@ final class CopyWriter implements AutoCloseable {
             while (!stopped) {
                 poll();
             }
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         } catch (RuntimeException e) {
             failure = e;
@@ -209,7 +209,7 @@ final class CopyWriter implements AutoCloseable {
                 send(source.primary().within(TIMEOUT).async(), CopyWrite.of(poll))
                         .get();
                 pollAnswered = true;
-            } catch (ExecutionException e) {
+            } catch (ExecutionException _) {
                 TimeUnit.NANOSECONDS.sleep(MIN_PAUSE_NANOS); // a consumer tries again
             }
         }
@@ -289,7 +289,7 @@ final class CopyWriter implements AutoCloseable {
 
     /** Each slot with transactions has one connection, which is kept until it fails. */
     private Exclusive<String, String> transactionConnection(String key) {
-        return transactionConnectionsByHashTag.computeIfAbsent(hashTag(key), tag -> source.exclusive(key));
+        return transactionConnectionsByHashTag.computeIfAbsent(hashTag(key), _ -> source.exclusive(key));
     }
 
     private void closeTransactionConnection(String key) {
@@ -308,10 +308,10 @@ final class CopyWriter implements AutoCloseable {
         try {
             reply.get(REPLY_TIMEOUT_SECONDS, TimeUnit.SECONDS);
             ledger.recordAcknowledged(write);
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             ledger.recordUnknown(write);
-        } catch (TimeoutException e) {
+        } catch (TimeoutException _) {
             ledger.recordUnknown(write);
         } catch (ExecutionException e) {
             Throwable cause = e.getCause() instanceof CompletionException wrapped ? wrapped.getCause() : e.getCause();

@@ -66,7 +66,7 @@ final class KeyspaceReader {
         Map<String, KeyContent> contents = new TreeMap<>();
         forEachDatabase(
                 side,
-                (connection, port, prefix) ->
+                (connection, _, prefix) ->
                         contents.putAll(readDatabase(connection, side.supportsExpireTime(), prefix)));
         return contents;
     }

@@ -1,7 +1,6 @@
 package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.CopyResult;
-import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import java.util.ArrayList;
@@ -33,8 +32,8 @@ final class KnownValueMonitor implements AutoCloseable {
 
     private final boolean mayRollBack;
     private final AtomicLong writeCount = new AtomicLong();
-    private final ScheduledExecutorService reader =
-            Executors.newSingleThreadScheduledExecutor(task -> Daemons.create("drill-reader", task));
+    private final ScheduledExecutorService reader = Executors.newSingleThreadScheduledExecutor(
+            Thread.ofPlatform().name("drill-reader").daemon().factory());
     private final String[] lastValues = new String[KEY_COUNT];
     private final long[] latestWriteNumbers = new long[KEY_COUNT];
     private final List<String> violations = new ArrayList<>();
@@ -68,7 +67,7 @@ final class KnownValueMonitor implements AutoCloseable {
                     checkValue(key, String.valueOf(values.get(key)));
                 }
             }
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             // A busy target may not answer in time. Too few reads make the verdict UNKNOWN.
         }
     }

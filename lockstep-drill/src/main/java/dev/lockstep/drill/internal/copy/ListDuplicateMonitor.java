@@ -1,7 +1,6 @@
 package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.CopyResult;
-import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
@@ -36,8 +35,8 @@ final class ListDuplicateMonitor implements DrillRunner.Resource {
             .toArray(String[]::new);
 
     private final CopySide target;
-    private final ScheduledExecutorService reader =
-            Executors.newSingleThreadScheduledExecutor(task -> Daemons.create("drill-reader", task));
+    private final ScheduledExecutorService reader = Executors.newSingleThreadScheduledExecutor(
+            Thread.ofPlatform().name("drill-reader").daemon().factory());
     private final Set<String> duplicates = new TreeSet<>();
     private long checkedCount;
 
@@ -55,10 +54,10 @@ final class ListDuplicateMonitor implements DrillRunner.Resource {
         for (LocalServer node : target.deployment().dataNodes()) {
             try {
                 if (node.command(COMMAND) instanceof List<?> reply) {
-                    checkedCount += Long.parseLong(String.valueOf(reply.get(0)));
+                    checkedCount += Long.parseLong(String.valueOf(reply.getFirst()));
                     reply.stream().skip(1).map(String::valueOf).forEach(duplicates::add);
                 }
-            } catch (LocalRedisException e) {
+            } catch (LocalRedisException _) {
                 // The node is affected by a fault. Too few reads make the verdict UNKNOWN.
             }
         }

@@ -16,8 +16,8 @@ public final class WriteRate {
         if (samplesUnderLoad.size() < 2) {
             return 0;
         }
-        Sample first = samplesUnderLoad.get(0);
-        Sample last = samplesUnderLoad.get(samplesUnderLoad.size() - 1);
+        Sample first = samplesUnderLoad.getFirst();
+        Sample last = samplesUnderLoad.getLast();
         return Math.round((last.writes() - first.writes()) * 1e9 / Math.max(1, last.atNanos() - first.atNanos()));
     }
 }

@@ -20,7 +20,7 @@ public final class BinlogJars {
         File folder = driver.toAbsolutePath().toFile().getParentFile();
         List<Path> jars = new ArrayList<>();
         for (String name : NAMES) {
-            File[] matches = folder.listFiles((any, file) -> file.startsWith(name) && file.endsWith(".jar"));
+            File[] matches = folder.listFiles((_, file) -> file.startsWith(name) && file.endsWith(".jar"));
             if (matches == null || matches.length != 1) {
                 throw new IllegalArgumentException("--follow requires exactly one " + name + " jar in " + folder
                         + ", next to the JDBC driver; put the jars of io.debezium:mysql-binlog-connector-java and its"

@@ -1,6 +1,5 @@
 package dev.lockstep.drill.internal.database;
 
-import dev.lockstep.drill.internal.faults.Daemons;
 import dev.lockstep.drill.internal.faults.LettuceConnections;
 import io.lettuce.core.KeyValue;
 import io.lettuce.core.RedisException;
@@ -34,8 +33,8 @@ final class CacheAsideAdapter implements CacheAdapter {
     private final boolean doubleDelete;
     private final LettuceConnections connections;
     private final LongAdder hits = new LongAdder();
-    private final ScheduledExecutorService scheduler =
-            Executors.newScheduledThreadPool(4, task -> Daemons.create("drill-second-deletion", task));
+    private final ScheduledExecutorService scheduler = Executors.newScheduledThreadPool(
+            4, Thread.ofPlatform().name("drill-second-deletion").daemon().factory());
 
     /** @param doubleDelete whether to delete before the commit, after it, and once more some time later */
     CacheAsideAdapter(ProcessSetup setup, boolean doubleDelete) {
@@ -57,7 +56,7 @@ final class CacheAsideAdapter implements CacheAdapter {
         String value;
         try {
             value = connections.primary().get(key(row));
-        } catch (RedisException | CancellationException e) {
+        } catch (RedisException | CancellationException _) {
             return load(row);
         }
         if (value != null) {
@@ -73,7 +72,7 @@ final class CacheAsideAdapter implements CacheAdapter {
         List<KeyValue<String, String>> values;
         try {
             values = connections.primary().mget(keys(rows));
-        } catch (RedisException | CancellationException e) {
+        } catch (RedisException | CancellationException _) {
             values = List.of();
         }
         for (int i = 0; i < rows.size(); i++) {
@@ -100,7 +99,7 @@ final class CacheAsideAdapter implements CacheAdapter {
         if (value != null) {
             try {
                 connections.primary().set(key(row), value, SetArgs.Builder.ex(EXPIRY_SECONDS));
-            } catch (RedisException | CancellationException e) {
+            } catch (RedisException | CancellationException _) {
                 // The next reader fills the key.
             }
         }
@@ -133,7 +132,7 @@ final class CacheAsideAdapter implements CacheAdapter {
             try {
                 connections.primary().del(keys(changed.rowsToEvict()));
                 return;
-            } catch (RedisException | CancellationException e) {
+            } catch (RedisException | CancellationException _) {
                 TimeUnit.MILLISECONDS.sleep(RETRY_DELAY_MILLIS);
             }
         }

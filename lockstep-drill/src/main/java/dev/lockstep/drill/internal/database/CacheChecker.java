@@ -46,7 +46,7 @@ final class CacheChecker {
         this.promise = promise;
         this.exemption = exemption;
         this.gaps = history.invalidationGaps().stream()
-                .filter(gap -> promise == Promise.SINCE_NOTIFIED)
+                .filter(_ -> promise == Promise.SINCE_NOTIFIED)
                 .sorted(Comparator.comparingLong(InvalidationGap::fromNanos).reversed())
                 .toList();
         history.commits().stream()
@@ -56,8 +56,7 @@ final class CacheChecker {
     }
 
     private void addRequiredCommit(Commit commit) {
-        TreeMap<Long, Commit> requiredByTime =
-                requiredCommitsByRow.computeIfAbsent(commit.row(), row -> new TreeMap<>());
+        TreeMap<Long, Commit> requiredByTime = requiredCommitsByRow.computeIfAbsent(commit.row(), _ -> new TreeMap<>());
         if (requiredByTime.isEmpty()
                 || requiredByTime.lastEntry().getValue().version().number()
                         < commit.version().number()) {
@@ -173,7 +172,7 @@ final class CacheChecker {
         Map<Integer, Map<RowVersion, Long>> commitStartNanosByRow = new HashMap<>();
         history.commits()
                 .forEach(commit -> commitStartNanosByRow
-                        .computeIfAbsent(commit.row(), row -> new HashMap<>())
+                        .computeIfAbsent(commit.row(), _ -> new HashMap<>())
                         .put(commit.version(), commit.invokedNanos()));
         List<Occurrence> violations = new ArrayList<>();
         List<Read> reads = new ArrayList<>(history.reads());

@@ -91,8 +91,8 @@ final class CacheJudge {
         List<Finding> withoutExemptions = CacheChecker.check(history, cache.promise(), ReplicaReadExemption.NONE);
         List<Finding> strict = CacheChecker.check(history, Promise.SINCE_COMMIT, ReplicaReadExemption.NONE);
         // The first finding is that of stale reads.
-        long allowedStaleReads = (long) strict.get(0).found().size()
-                - withoutExemptions.get(0).found().size();
+        long allowedStaleReads = (long) strict.getFirst().found().size()
+                - withoutExemptions.getFirst().found().size();
         CacheResult.Figures figures = figures(
                 history, conditions, allowedStaleReads, violationCount(withoutExemptions) - violationCount(findings));
         return new CacheResult(
@@ -119,7 +119,7 @@ final class CacheJudge {
                 .count();
         // Samples are running totals, so take the last sample.
         CacheAdapter.Counts counts =
-                history.samples().stream().map(Sample::counts).reduce(CacheAdapter.Counts.NONE, (before, last) -> last);
+                history.samples().stream().map(Sample::counts).reduce(CacheAdapter.Counts.NONE, (_, last) -> last);
         return new CacheResult.Figures(
                 history.reads().size(),
                 hitRatio(history.samples(), conditions, false),

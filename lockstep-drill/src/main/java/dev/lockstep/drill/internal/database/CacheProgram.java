@@ -72,7 +72,7 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
     void awaitFollowing() throws InterruptedException {
         new Waiter(System::nanoTime)
                 .await(
-                        runs.get(0)::isFollower,
+                        runs.getFirst()::isFollower,
                         Duration.ofMinutes(1),
                         "the application process is reading the database's change log");
     }

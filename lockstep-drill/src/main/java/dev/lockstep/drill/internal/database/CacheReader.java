@@ -4,6 +4,7 @@ import dev.lockstep.drill.internal.database.CacheHistory.Failure;
 import dev.lockstep.drill.internal.database.CacheHistory.Read;
 import dev.lockstep.drill.internal.database.CacheHistory.ReplicaLoad;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Queue;
@@ -29,14 +30,13 @@ final class CacheReader {
 
     /** Reads rows of one {@link CacheKind} in one call. Returns whether it succeeded. */
     boolean read(List<Integer> rows) {
-        Map<Integer, String> valuesFromReplica = ItemLoader.trackReplicaLoads();
+        Map<Integer, String> valuesFromReplica = new HashMap<>();
         long countedBefore = cache.replicaLoadCount();
         long invokedNanos = nanoClock.getAsLong();
         Map<Integer, String> values;
         try {
-            values = rows.size() == 1
-                    ? Collections.singletonMap(rows.get(0), cache.get(rows.get(0)))
-                    : cache.getAll(rows);
+            values = ScopedValue.where(ItemLoader.FROM_REPLICA, valuesFromReplica)
+                    .call(() -> fetch(rows));
         } catch (Exception e) {
             counters.recordFailure(Failure.ofRead(nanoClock.getAsLong(), CacheRun.describeFailure(e)));
             return false;
@@ -62,6 +62,12 @@ final class CacheReader {
         counters.reads().add(rows.size());
         counters.calls().increment();
         return true;
+    }
+
+    private Map<Integer, String> fetch(List<Integer> rows) throws Exception {
+        return rows.size() == 1
+                ? Collections.singletonMap(rows.getFirst(), cache.get(rows.getFirst()))
+                : cache.getAll(rows);
     }
 
     /**

@@ -219,7 +219,7 @@ final class CacheRun {
                     pacer.await(wakeUp);
                     call.run();
                 }
-            } catch (InterruptedException e) {
+            } catch (InterruptedException _) {
                 // The drill is over.
             }
         }));

@@ -56,8 +56,7 @@ record CacheUnderTest(
     static final String DELETE_TWICE = "delayed double delete";
 
     /** Writers without a cache, which are the baseline for the writers of the caches. */
-    static final CacheUnderTest NONE =
-            control("no cache", Promise.SINCE_COMMIT, List.of(), setup -> new NoCacheAdapter());
+    static final CacheUnderTest NONE = control("no cache", Promise.SINCE_COMMIT, List.of(), _ -> new NoCacheAdapter());
 
     /** A cache that is invalidated by following the database's replication log. */
     static final CacheUnderTest FOLLOWED = judged(

@@ -150,7 +150,7 @@ final class CacheWriter {
         try (connection) {
             connection.abort(Runnable::run);
             pool.evictConnection(connection);
-        } catch (SQLException e) {
+        } catch (SQLException _) {
             // The pool cannot roll back on a connection that is gone.
         }
     }

@@ -27,7 +27,7 @@ final class DataSources {
         pool.setMaximumPoolSize(DatabaseWorkload.CONNECTIONS);
         pool.setDataSource(Reflection.proxy(
                 DataSource.class,
-                (proxy, method, arguments) -> method.getName().equals("getConnection")
+                (_, method, arguments) -> method.getName().equals("getConnection")
                         ? connect(source)
                         : Reflection.invoke(method, source, arguments)));
         return pool;
@@ -38,7 +38,7 @@ final class DataSources {
         for (int i = 1; i < MAX_CONNECT_ATTEMPTS; i++) {
             try {
                 return source.getConnection();
-            } catch (SQLException e) {
+            } catch (SQLException _) {
                 TimeUnit.MILLISECONDS.sleep(RETRY_DELAY_MILLIS);
             }
         }

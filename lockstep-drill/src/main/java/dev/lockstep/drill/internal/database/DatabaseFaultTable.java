@@ -57,8 +57,7 @@ public final class DatabaseFaultTable {
                 databaseRow(
                         "database switchover",
                         context -> context.database().switchOver(context.seed(), context.nanoClock()));
-            case STALE_ADDRESS ->
-                new Row("routed to the former database primary", Target.NONE, (context, pod) -> () -> {});
+            case STALE_ADDRESS -> new Row("routed to the former database primary", Target.NONE, (_, _) -> () -> {});
             case STOP_POD ->
                 new Row(
                         "paused",
@@ -78,7 +77,7 @@ public final class DatabaseFaultTable {
             case WAITING_REPLICA ->
                 databaseRow("database commits blocked waiting for a replica", DatabaseFaultTable::holdCommits);
             case KILL_FOLLOWER ->
-                new Row("killed while reading the database's change log", Target.POD, (context, pod) -> {
+                new Row("killed while reading the database's change log", Target.POD, (context, _) -> {
                     context.pods().killFollower();
                     return () -> {};
                 });
@@ -86,7 +85,7 @@ public final class DatabaseFaultTable {
                 new Row(
                         "disconnected from the database's change log (along with all other processes)",
                         Target.POD,
-                        (context, pod) -> cut(context.database().logRoutes()));
+                        (context, _) -> cut(context.database().logRoutes()));
         };
     }
 
@@ -96,7 +95,7 @@ public final class DatabaseFaultTable {
      * @param fault blocks until the database accepts the writes of every pod again, so nothing is left to heal
      */
     private static Row databaseRow(String description, Consumer<Context> fault) {
-        return new Row(description, Target.DATABASE, (context, pod) -> {
+        return new Row(description, Target.DATABASE, (context, _) -> {
             fault.accept(context);
             context.pods().wakeWorkers();
             return () -> {};

@@ -100,7 +100,7 @@ final class DrillDatabase implements DrillRunner.Resource {
             for (Driver driver : ServiceLoader.load(Driver.class, loader)) {
                 if (loader.equals(driver.getClass().getClassLoader())) {
                     DriverManager.registerDriver(Reflection.proxy(
-                            Driver.class, (proxy, method, arguments) -> Reflection.invoke(method, driver, arguments)));
+                            Driver.class, (_, method, arguments) -> Reflection.invoke(method, driver, arguments)));
                 }
             }
         } catch (SQLException e) {
@@ -181,7 +181,7 @@ final class DrillDatabase implements DrillRunner.Resource {
     Map<Integer, RowVersion> readRows(int cache) {
         try (Connection connection = connectToPrimary()) {
             return table(cache).loadAll(connection);
-        } catch (SQLException e) {
+        } catch (SQLException _) {
             return Map.of(); // the missing rows make the drill's result inconclusive
         }
     }

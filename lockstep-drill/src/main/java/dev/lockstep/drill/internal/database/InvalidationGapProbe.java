@@ -56,7 +56,7 @@ final class InvalidationGapProbe {
                     new String[] {key},
                     replicationId,
                     Long.toString(nowNanos));
-        } catch (RedisException e) {
+        } catch (RedisException _) {
             return false;
         }
         if (!replicationId.isEmpty() && !replicationId.equals(reply.get(0))) {
@@ -75,7 +75,7 @@ final class InvalidationGapProbe {
         }
         // A promoted replica without the key has got nothing that this process sent to the previous primary. Any other
         // primary without it has come back empty, so it has no older values either.
-        return wasPromoted && keyWasMissing ? gaps.get(gaps.size() - 1).fromNanos() : lastSentNanos;
+        return wasPromoted && keyWasMissing ? gaps.getLast().fromNanos() : lastSentNanos;
     }
 
     synchronized List<InvalidationGap> gaps() {

@@ -4,20 +4,20 @@ import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.readthrough.Loader;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The cache loader of a database drill. It delays some loads, and records for each thread the values that came from a database replica.
+ * The cache loader of a database drill.  It delays some loads, and tells a reader which of its values came from a database replica.
  *
  * <p>Each value includes a description of its load. That explains a stale read, and distinguishes a caller's own load from one that the
  * cache stored or shared.
  */
 final class ItemLoader implements Loader<Integer, String> {
-    private static final ThreadLocal<Map<Integer, String>> FROM_REPLICA = ThreadLocal.withInitial(HashMap::new);
+    /** Where it is bound, it receives the values that the thread loads from a database replica, by row. */
+    static final ScopedValue<Map<Integer, String>> FROM_REPLICA = ScopedValue.newInstance();
 
     private final ItemTable table;
     private final DatabaseWorkload workload;
@@ -35,13 +35,6 @@ final class ItemLoader implements Loader<Integer, String> {
         return value == null || space < 0 ? "" : value.substring(space + 1);
     }
 
-    /** Call this before a read. After the read, the map has the values that replicas returned to this thread. */
-    static Map<Integer, String> trackReplicaLoads() {
-        Map<Integer, String> valuesByRow = FROM_REPLICA.get();
-        valuesByRow.clear();
-        return valuesByRow;
-    }
-
     @Override
     public String load(Connection database, Integer row) throws SQLException, InterruptedException {
         long startNanos = nanoClock.getAsLong();
@@ -51,7 +44,7 @@ final class ItemLoader implements Loader<Integer, String> {
                 + (loaded.fromReplica() ? "a replica" : "the primary") + " between " + Formats.timestamp(startNanos)
                 + " and "
                 + Formats.timestamp(nanoClock.getAsLong());
-        if (loaded.fromReplica()) {
+        if (loaded.fromReplica() && FROM_REPLICA.isBound()) {
             FROM_REPLICA.get().put(row, value);
         }
         return value;

@@ -31,7 +31,7 @@ final class KeyDeleter implements DrillRunner.Resource {
     private void delete(String key) {
         try {
             connections.primary().del(key);
-        } catch (RedisException | CancellationException e) {
+        } catch (RedisException | CancellationException _) {
             // A missed deletion does not matter.
         }
     }

@@ -38,7 +38,7 @@ final class PodRedisPartition {
                         holdNewConnections();
                     }
                 },
-                task -> new Thread(task, "drill-redis-cut").start());
+                Thread.ofPlatform().name("drill-redis-cut")::start);
     }
 
     private void holdNewConnections() {

@@ -50,7 +50,7 @@ final class Pods implements DrillRunner.Resource {
     Pods(List<CacheUnderTest> caches) {
         this.caches = caches;
 
-        caches.forEach(cache -> samples.add(new ArrayList<>()));
+        caches.forEach(_ -> samples.add(new ArrayList<>()));
     }
 
     /** Starts the processes, and returns when each has connected its caches and warmed them up. */

@@ -114,7 +114,7 @@ class ReadThroughAdapter implements CacheAdapter {
             try {
                 invalidation.call();
                 return;
-            } catch (RedisException e) {
+            } catch (RedisException _) {
                 TimeUnit.MILLISECONDS.sleep(RETRY_DELAY_MILLIS);
             }
         }

@@ -17,7 +17,7 @@ final class RedisSockets implements NettyCustomizer {
     @Override
     public void afterChannelInitialized(Channel channel) {
         openChannels.add(channel);
-        channel.closeFuture().addListener(closed -> openChannels.remove(channel));
+        channel.closeFuture().addListener(_ -> openChannels.remove(channel));
     }
 
     Set<Integer> localPorts() {

@@ -22,7 +22,7 @@ record RowVersion(long number, long writer) implements Serializable {
         String[] parts = text == null ? new String[0] : text.split(" ", 2)[0].split("/", -1);
         try {
             return parts.length == 2 ? new RowVersion(Long.parseLong(parts[0]), Long.parseLong(parts[1])) : NONE;
-        } catch (NumberFormatException e) {
+        } catch (NumberFormatException _) {
             return NONE;
         }
     }

@@ -7,14 +7,10 @@ public final class Daemons {
 
     /** The thread is not started yet. */
     public static Thread create(String name, Runnable work) {
-        Thread thread = new Thread(work, name);
-        thread.setDaemon(true);
-        return thread;
+        return Thread.ofPlatform().name(name).daemon().unstarted(work);
     }
 
     public static Thread start(String name, Runnable work) {
-        Thread thread = create(name, work);
-        thread.start();
-        return thread;
+        return Thread.ofPlatform().name(name).daemon().start(work);
     }
 }

@@ -91,7 +91,7 @@ final class FaultRun {
 
     /** The target server. */
     LocalServer server() {
-        return servers.get(0);
+        return servers.getFirst();
     }
 
     /** The target server, and the replica that some faults affect together with it. */
@@ -149,7 +149,7 @@ final class FaultRun {
         if (!backgroundTask.isCompletedExceptionally()) {
             return null;
         }
-        Throwable failure = backgroundTask.handle((nothing, e) -> e).join();
+        Throwable failure = backgroundTask.handle((_, e) -> e).join();
         return failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
     }
 

@@ -68,7 +68,7 @@ public record GuardScript(@Nullable Path serverBin, String password) {
         builder.environment().put("REDISCLI_AUTH", password);
         builder.environment().remove("REDIS_SENTINEL_PASSWORD");
         Process guard = builder.start();
-        Thread shutdownHook = new Thread(guard::destroy, "drill-guard-end");
+        Thread shutdownHook = Thread.ofPlatform().name("drill-guard-end").unstarted(guard::destroy);
         Runtime.getRuntime().addShutdownHook(shutdownHook);
         try {
             String stderr = new String(guard.getErrorStream().readAllBytes(), UTF_8).strip();

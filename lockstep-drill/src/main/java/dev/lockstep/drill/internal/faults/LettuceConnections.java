@@ -77,8 +77,8 @@ public record LettuceConnections(
             if (EndpointModel.of(endpoint.id()).kind() == EndpointKind.TWEMPROXY) {
                 options.protocolVersion(ProtocolVersion.RESP2)
                         .maintNotificationsConfig(MaintNotificationsConfig.disabled());
-                uris.get(0).setLibraryName("");
-                uris.get(0).setLibraryVersion("");
+                uris.getFirst().setLibraryName("");
+                uris.getFirst().setLibraryVersion("");
                 settings.add(
                         "RESP2, with no CLIENT commands in the handshake, because twemproxy does not support them");
             }
@@ -86,8 +86,7 @@ public record LettuceConnections(
             List<RedisCommands<String, String>> connections = uris.stream()
                     .map(uri -> connectWithRetries(() -> client.connect(uri)).sync())
                     .toList();
-            return new LettuceConnections(
-                    connections.get(0), connections.get(connections.size() - 1), settings, closeAction);
+            return new LettuceConnections(connections.getFirst(), connections.getLast(), settings, closeAction);
         } catch (RuntimeException e) {
             closeAction.run();
             throw e;

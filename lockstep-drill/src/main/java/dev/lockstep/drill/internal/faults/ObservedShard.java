@@ -52,7 +52,7 @@ final class ObservedShard {
     }
 
     private NodeStates statesOf(String node) {
-        return statesByNode.computeIfAbsent(node, name -> new NodeStates());
+        return statesByNode.computeIfAbsent(node, _ -> new NodeStates());
     }
 
     /** Records a node's reply, and detects a change of primary. */

@@ -70,7 +70,7 @@ public final class PodMain<P extends PodMain.Program<?>> {
 
     @SuppressWarnings("unchecked")
     private void serve() {
-        Thread.setDefaultUncaughtExceptionHandler((thread, e) -> {
+        Thread.setDefaultUncaughtExceptionHandler((_, e) -> {
             e.printStackTrace();
             Runtime.getRuntime().halt(1); // the history of a pod that has lost a thread proves nothing
         });
@@ -82,7 +82,7 @@ public final class PodMain<P extends PodMain.Program<?>> {
                 RemoteTask<P, ?> task = (RemoteTask<P, ?>) input.readObject();
                 taskExecutor.execute(() -> send(runTask(task)));
             }
-        } catch (IOException | ClassNotFoundException e) {
+        } catch (IOException | ClassNotFoundException _) {
             Runtime.getRuntime().halt(0);
         }
     }

@@ -115,7 +115,7 @@ public final class ServerPoller implements AutoCloseable {
         try {
             observed.recordClusterId(node.name(), String.valueOf(node.command("CLUSTER", "MYID")));
             return true;
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             return false;
         }
     }
@@ -125,7 +125,7 @@ public final class ServerPoller implements AutoCloseable {
             boolean clusterOk = String.valueOf(node.command("CLUSTER", "INFO")).contains("cluster_state:ok");
             ClusterView view = ClusterView.parse(String.valueOf(node.command("CLUSTER", "NODES")));
             return clusterOk ? view : view.withClusterDown();
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             return ClusterView.NONE;
         }
     }
@@ -146,7 +146,7 @@ public final class ServerPoller implements AutoCloseable {
                 return String.valueOf(address.get(1));
             }
             return "";
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             return "";
         }
     }

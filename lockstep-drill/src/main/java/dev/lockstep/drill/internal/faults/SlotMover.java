@@ -83,7 +83,7 @@ public final class SlotMover {
                 lastMigration.cancel();
                 lastMigration = null;
             }
-            LocalServer owner = context.deployment().primary(slots.get(0));
+            LocalServer owner = context.deployment().primary(slots.getFirst());
             if (context.observed().shardOf(owner.name()) == move.fromShard()) {
                 startAndHold(owner).complete();
             }

@@ -29,7 +29,7 @@ public final class SlotOwners {
             }
         }
         // Start with each slot's owner port, and replace it in place with the shard index.
-        int[] shards = ownerPorts(primaries.get(0));
+        int[] shards = ownerPorts(primaries.getFirst());
         for (int slot = 0; slot < shards.length; slot++) {
             shards[slot] = observed.shardAt(shards[slot]);
         }
@@ -40,7 +40,7 @@ public final class SlotOwners {
     public static IntFunction<@Nullable LocalServer> currentOwners(LocalDeployment deployment, int shards) {
         LocalServer primary = deployment.primary();
         if (shards == 1) {
-            return slot -> primary;
+            return _ -> primary;
         }
         int[] ports = ownerPorts(primary);
         Map<Integer, LocalServer> byPort =

@@ -39,7 +39,7 @@ final class StrayReplicas {
             reassigned.add(stray);
             progress.accept(
                     observed.label(stray) + " was replicating from the wrong shard; reattached it to its own primary");
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             // The node is down, or does not know that primary yet. The next tick tries again.
         }
     }

@@ -50,7 +50,7 @@ public record Waiter(LongSupplier nanoClock) {
     public static void sleep(Duration duration) {
         try {
             Thread.sleep(duration.toMillis());
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
     }
@@ -58,7 +58,7 @@ public record Waiter(LongSupplier nanoClock) {
     private static boolean evaluate(BooleanSupplier condition) {
         try {
             return condition.getAsBoolean();
-        } catch (RuntimeException e) {
+        } catch (RuntimeException _) {
             return false; // during a failover there may be no server to query
         }
     }

@@ -25,8 +25,7 @@ public final class CopyPicture {
     private CopyPicture(CopyResult result) {
         this.result = result;
         List<Sample> samples = result.samples();
-        long lastSampleNanos =
-                samples.isEmpty() ? 1 : samples.get(samples.size() - 1).atNanos();
+        long lastSampleNanos = samples.isEmpty() ? 1 : samples.getLast().atNanos();
         this.lengthNanos = Math.max(1, Math.max(result.lengthNanos(), lastSampleNanos));
         this.axis = new TimeAxis(svg, lengthNanos, BOTTOM);
     }
@@ -140,7 +139,7 @@ public final class CopyPicture {
     }
 
     private int bucket(long nanos) {
-        return (int) Math.min(BUCKETS - 1, Math.max(0, nanos * BUCKETS / lengthNanos));
+        return Math.clamp(nanos * BUCKETS / lengthNanos, 0, BUCKETS - 1);
     }
 
     private static void appendPoint(StringBuilder points, double x, double y) {

@@ -20,7 +20,7 @@ public final class Headline {
 
     /** The verdict on the client under test, in one sentence. */
     public static String of(DrillResult result) {
-        ClientResult client = result.clients().get(0);
+        ClientResult client = result.clients().getFirst();
         String calls = Plural.of(client.figures().calls(), "call") + " across "
                 + Plural.of(result.faults().size(), "fault") + failoverSuffix(result) + ".";
         return verdictPhrase(result)
@@ -33,7 +33,7 @@ public final class Headline {
 
     /** The first words of {@link #of}, which give the verdict. */
     public static String verdictPhrase(DrillResult result) {
-        ClientResult client = result.clients().get(0);
+        ClientResult client = result.clients().getFirst();
         if (serversLostWrites(result)) {
             return "Without the guard script, the servers lost "
                     + Plural.of(client.figures().lost(), "write");
@@ -51,7 +51,7 @@ public final class Headline {
      * guarantee.
      */
     public static boolean serversLostWrites(DrillResult result) {
-        ClientResult client = result.clients().get(0);
+        ClientResult client = result.clients().getFirst();
         return result.faults().stream().anyMatch(fault -> fault.kind() == FaultKind.UNGUARDED_EMPTY_PRIMARY)
                 && result.verdict().kind() != Verdict.Kind.UNKNOWN
                 && client.figures().lost() > 0

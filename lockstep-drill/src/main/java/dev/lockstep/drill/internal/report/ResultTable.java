@@ -50,7 +50,7 @@ public final class ResultTable<T> {
     }
 
     public void addStatistic(String title, String meaning, Function<T, String> cell) {
-        addFinding(title, meaning, cell, column -> false);
+        addFinding(title, meaning, cell, _ -> false);
     }
 
     /** As {@link #addStatistic}, for a number. */

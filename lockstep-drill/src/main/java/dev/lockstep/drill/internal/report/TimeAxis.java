@@ -33,7 +33,7 @@ public final class TimeAxis {
 
     /** The x coordinate of a moment. */
     public double x(long nanos) {
-        return left + Math.max(0, Math.min(1, (double) nanos / lengthNanos)) * (right - left);
+        return left + Math.clamp((double) nanos / lengthNanos, 0, 1) * (right - left);
     }
 
     /** Draws the grid lines and their labels in seconds. */

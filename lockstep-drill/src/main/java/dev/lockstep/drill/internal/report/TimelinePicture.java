@@ -88,7 +88,7 @@ public final class TimelinePicture {
     }
 
     private long bucketMillis() {
-        return charts.get(0).calls().bucketNanos() / 1_000_000;
+        return charts.getFirst().calls().bucketNanos() / 1_000_000;
     }
 
     private void drawFaults() {

@@ -101,7 +101,7 @@ public record DeploymentUri(String uri) {
                     + " Redis Cluster, replicas are discovered automatically");
         }
         if (reader != null) {
-            List<NodeAddress> readers = parseHosts(reader, seeds.get(0).port());
+            List<NodeAddress> readers = parseHosts(reader, seeds.getFirst().port());
             builder.seeds(
                     Stream.concat(seeds.stream(), readers.stream()).distinct().toList());
         }
@@ -209,18 +209,18 @@ public record DeploymentUri(String uri) {
         if (mode == Deployment.Mode.SENTINEL && !segments.isEmpty()) {
             // redis+sentinel://host/mymaster/0 is the spelling of several other clients
             boolean named =
-                    segments.size() == 2 || !NUMBER.matcher(segments.get(0)).matches();
-            name = named ? segments.remove(0) : null;
+                    segments.size() == 2 || !NUMBER.matcher(segments.getFirst()).matches();
+            name = named ? segments.removeFirst() : null;
         }
         if (segments.size() > 1
-                || (!segments.isEmpty() && !NUMBER.matcher(segments.get(0)).matches())) {
+                || (!segments.isEmpty() && !NUMBER.matcher(segments.getFirst()).matches())) {
             throw invalidUri("the path must be /<database number>"
                     + (mode == Deployment.Mode.SENTINEL
                             ? ", /<primary name> or /<primary name>/<database number>"
                             : ""));
         }
         if (!segments.isEmpty()) {
-            builder.database(Integer.parseInt(segments.get(0)));
+            builder.database(Integer.parseInt(segments.getFirst()));
         }
         for (String other : new String[] {fragment, sentinelMasterId}) {
             if (other != null && !other.isEmpty()) {

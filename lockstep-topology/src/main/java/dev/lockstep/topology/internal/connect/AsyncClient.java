@@ -41,7 +41,7 @@ public class AsyncClient extends LentClient {
     private final Map<Object, InetSocketAddress> peers = Collections.synchronizedMap(new WeakHashMap<>());
 
     public AsyncClient(ClientResources resources) {
-        super(resources, recorder -> CommandLatencyRecorder.disabled());
+        super(resources, _ -> CommandLatencyRecorder.disabled());
         connectionEvents.addListener(new RedisConnectionStateListener() {
             @Override
             public void onRedisConnected(RedisChannelHandler<?, ?> connection, SocketAddress peer) {

@@ -111,7 +111,7 @@ public final class Dialer {
             Deployment noHandshake, NodeAddress address, boolean rejectedWithError) {
         return open(noHandshake, address).thenCompose(connection -> {
             CompletableFuture<Boolean> rejected = send(connection, "PING")
-                    .thenCompose(pong -> rejectedWithError
+                    .thenCompose(_ -> rejectedWithError
                             ? CompletableFuture.completedFuture(true)
                             : closesOnHandshake(connection));
             // A timeout that does not count time in which this process is stalled.
@@ -120,8 +120,8 @@ public final class Dialer {
                     3 * noHandshake.connectTimeout().toNanos(),
                     StallAwareTimeout.schedulerOf(client.eventLoopOf(connection)),
                     () -> rejected.complete(false));
-            return rejected.whenComplete((result, failure) -> {
-                CompletableFuture<Void> unused = connection.closeAsync();
+            return rejected.whenComplete((_, _) -> {
+                var _ = connection.closeAsync();
             });
         });
     }
@@ -134,8 +134,7 @@ public final class Dialer {
 
     private static CompletableFuture<Boolean> closesOn(
             StatefulRedisConnection<String, String> connection, String... command) {
-        return send(connection, command)
-                .handle((reply, failure) -> failure != null && ErrorReplies.of(failure) == null);
+        return send(connection, command).handle((_, failure) -> failure != null && ErrorReplies.of(failure) == null);
     }
 
     private static CompletableFuture<?> send(StatefulRedisConnection<String, String> connection, String... command) {

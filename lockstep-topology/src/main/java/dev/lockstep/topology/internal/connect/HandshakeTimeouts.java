@@ -5,7 +5,6 @@ import dev.lockstep.topology.internal.Failures;
 import dev.lockstep.topology.internal.StallAwareTimeout;
 import io.lettuce.core.protocol.RedisHandshakeHandler;
 import io.netty.channel.Channel;
-import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.ssl.SslHandler;
@@ -60,7 +59,7 @@ final class HandshakeTimeouts {
                     TimeUnit.MILLISECONDS.toNanos(timeoutMillis),
                     StallAwareTimeout.schedulerOf(channel.eventLoop()),
                     () -> slow.set(true));
-            CompletableFuture<Void> unused = handshake.thenRun(() -> {
+            var _ = handshake.thenRun(() -> {
                 if (!slow.get()) {
                     timeoutFactors.remove(server);
                 }
@@ -72,12 +71,11 @@ final class HandshakeTimeouts {
                 StallAwareTimeout.schedulerOf(channel.eventLoop()),
                 () -> {
                     if (backoffEnabled && server != null) {
-                        timeoutFactors.compute(
-                                server, (same, before) -> factor < MAX_TIMEOUT_FACTOR ? 2 * factor : null);
+                        timeoutFactors.compute(server, (_, _) -> factor < MAX_TIMEOUT_FACTOR ? 2 * factor : null);
                     }
                     handshake.completeExceptionally(new Failures.TimedOut(
                             Message.of("topology.problem.handshake-timeout", factor * timeoutMillis)));
-                    ChannelFuture unused = channel.close();
+                    var _ = channel.close();
                 });
     }
 

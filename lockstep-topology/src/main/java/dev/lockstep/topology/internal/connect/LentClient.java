@@ -9,7 +9,6 @@ import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.Delay;
 import io.lettuce.core.tracing.Tracing;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -68,14 +67,14 @@ public class LentClient extends RedisClient {
     @Override
     public CompletableFuture<Void> shutdownAsync(long quietPeriod, long timeout, TimeUnit unit) {
         return CompletableFuture.completedFuture(null)
-                .thenCompose(ignored -> super.shutdownAsync(quietPeriod, timeout, unit))
+                .thenCompose(_ -> super.shutdownAsync(quietPeriod, timeout, unit))
                 .orTimeout(unit.toMillis(timeout) + SHUTDOWN_GRACE_MILLIS, TimeUnit.MILLISECONDS)
-                .exceptionally(failure -> null)
+                .exceptionally(_ -> null)
                 .thenRun(() -> {
                     if (getResources().addressResolverGroup() instanceof NameResolver resolvers) {
                         resolvers.close();
                     }
-                    Future<Boolean> unused = getResources().shutdown(0, 0, unit);
+                    var _ = getResources().shutdown(0, 0, unit);
                 });
     }
 }

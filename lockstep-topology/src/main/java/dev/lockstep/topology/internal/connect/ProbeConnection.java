@@ -221,6 +221,6 @@ public final class ProbeConnection<C extends StatefulConnection<String, String>>
 
     /** Does not wait for the close, which may take long on a half-open socket. */
     private static void discard(StatefulConnection<?, ?> connection) {
-        CompletableFuture<Void> unused = connection.closeAsync();
+        var _ = connection.closeAsync();
     }
 }

@@ -140,7 +140,7 @@ public final class DeploymentSelector {
                 .max(Comparator.comparingLong(group -> group.countShared(knownIds)))
                 .orElse(Group.NONE);
         setAnswering(!known.isEmpty() || !Collections.disjoint(seen.runIds(), knownIds), nowNanos);
-        selected = committed ? knownOrSuccessor(known, groups, seen, nowNanos) : elect(groups, group -> true);
+        selected = committed ? knownOrSuccessor(known, groups, seen, nowNanos) : elect(groups, _ -> true);
 
         boolean switched = !knownIds.isEmpty() && !selected.equals(known);
         if (switched) {

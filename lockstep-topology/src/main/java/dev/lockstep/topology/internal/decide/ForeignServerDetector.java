@@ -50,7 +50,7 @@ public final class ForeignServerDetector {
                 // Require newer replies from both: the primary's last reply still lists a replica that has just
                 // restarted.
                 long sinceNanos = mismatchSinceNanos.computeIfAbsent(
-                        node.address(), first -> Math.max(primary.polledAtNanos(), node.polledAtNanos()));
+                        node.address(), _ -> Math.max(primary.polledAtNanos(), node.polledAtNanos()));
                 if (primary.polledAtNanos() - sinceNanos > 0 && node.polledAtNanos() - sinceNanos > 0) {
                     foreignAddresses.add(node.address());
                 }

@@ -62,7 +62,7 @@ public record MemberList(
                 stage == Stage.JOINED && other.stage == Stage.JOINED && Math.min(ids.size(), other.ids.size()) > 2;
         return shared.size() == 1
                 ? !bothFormed
-                        || shared.get(0).startsWith(PEER_PREFIX)
+                        || shared.getFirst().startsWith(PEER_PREFIX)
                         || monitorsReplicaOf(other)
                         || other.monitorsReplicaOf(this)
                 : !shared.isEmpty();

@@ -46,7 +46,7 @@ public record PreferredHosts(Map<String, String> hostByNodeId, boolean prefersHo
                 if (element instanceof List<?> node
                         && node.size() > NODE_ID_INDEX
                         && node.get(NODE_ID_INDEX) instanceof String id) {
-                    Object host = node.get(0);
+                    Object host = node.getFirst();
                     hostByNodeId.put(id, host instanceof String known ? known : "");
                     unknownEndpoint |= host == null;
                     boolean ipInMetadata = node.size() > METADATA_INDEX

@@ -116,11 +116,11 @@ public record ShardLayout(List<ShardEntry> shards) {
             // Assign every node to its shard.
             Map<String, Set<String>> members = new HashMap<>();
             shardNameByOwner.forEach((ownerId, name) ->
-                    members.computeIfAbsent(name, n -> new HashSet<>()).add(ownerId));
+                    members.computeIfAbsent(name, _ -> new HashSet<>()).add(ownerId));
             for (ClusterNode node : nodes.values()) {
                 String name = shardNameOf(node, MAX_REPLICA_CHAIN);
                 if (name != null) {
-                    members.computeIfAbsent(name, n -> new HashSet<>()).add(node.id());
+                    members.computeIfAbsent(name, _ -> new HashSet<>()).add(node.id());
                 }
             }
             shardNameByOwner.forEach((ownerId, name) -> {
@@ -209,7 +209,7 @@ public record ShardLayout(List<ShardEntry> shards) {
             }
             SlotMap.Claim currentClaim = node.slots().isEmpty()
                     ? null
-                    : map.claim(node.slots().get(0).first());
+                    : map.claim(node.slots().getFirst().first());
             return currentClaim == null ? null : shardNameByOwner.get(currentClaim.owner());
         }
 

@@ -99,7 +99,7 @@ public record ShardObservations(
         int quorum = reporterCount / 2 + 1;
         Map<NodeAddress, List<Long>> epochs = new HashMap<>();
         for (NamedPrimary candidate : namedPrimaries) {
-            epochs.computeIfAbsent(candidate.primary(), a -> new ArrayList<>()).add(candidate.epoch());
+            epochs.computeIfAbsent(candidate.primary(), _ -> new ArrayList<>()).add(candidate.epoch());
         }
         for (Map.Entry<NodeAddress, List<Long>> named : epochs.entrySet()) {
             List<Long> nodeEpochs = named.getValue();

@@ -88,7 +88,7 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
         for (ClusterReply reply : replies) {
             for (ClusterNode node : reply.slotMap().nodes()) {
                 entriesByNodeId
-                        .computeIfAbsent(node.id(), id -> new ArrayList<>())
+                        .computeIfAbsent(node.id(), _ -> new ArrayList<>())
                         .add(new NodeEntry(node, reply.polledAtNanos()));
                 if (!node.myself() || replies.size() == 1) {
                     listed.add(node.id());
@@ -216,7 +216,7 @@ public record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolea
             @Nullable
             String[] ownerView = reply == null || isOutdated
                     ? null
-                    : ownersByNode.computeIfAbsent(accepted.owner(), id -> reply.ownerIdsBySlot());
+                    : ownersByNode.computeIfAbsent(accepted.owner(), _ -> reply.ownerIdsBySlot());
             boolean ownerForgotten = majorityReplied && !claims.containsKey(accepted.owner());
             for (int slot = accepted.range().first(); slot <= accepted.range().last(); slot++) {
                 boolean newer = owners[slot] != null && epochs[slot] > accepted.epoch();

@@ -53,8 +53,8 @@ public record SlotMap(List<Claim> claims) {
     Map<String, List<SlotRange>> byOwner() {
         Map<String, List<SlotRange>> slots = new LinkedHashMap<>();
         for (Claim claim : claims) {
-            List<SlotRange> ranges = slots.computeIfAbsent(claim.owner(), owner -> new ArrayList<>());
-            SlotRange last = ranges.isEmpty() ? null : ranges.get(ranges.size() - 1);
+            List<SlotRange> ranges = slots.computeIfAbsent(claim.owner(), _ -> new ArrayList<>());
+            SlotRange last = ranges.isEmpty() ? null : ranges.getLast();
             if (last != null && last.last() + 1 == claim.range().first()) {
                 ranges.set(
                         ranges.size() - 1,

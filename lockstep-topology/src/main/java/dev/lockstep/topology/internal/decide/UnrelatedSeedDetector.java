@@ -43,7 +43,7 @@ public final class UnrelatedSeedDetector {
             return;
         }
         // Either reply may be from before a restart of the primary, so both must be repeated.
-        long sinceNanos = unrelatedSinceNanos.computeIfAbsent(seed.address(), address -> nowNanos);
+        long sinceNanos = unrelatedSinceNanos.computeIfAbsent(seed.address(), _ -> nowNanos);
         if (seed.polledAtNanos() - sinceNanos > 0
                 && primary.polledAtNanos() - sinceNanos > 0
                 && warnedSeeds.add(seed.address())) {

@@ -145,10 +145,10 @@ final class AddressMoveDetector {
         probeCount++;
         // Force a fresh DNS lookup.
         NameResolver.invalidate(address, nowNanos);
-        CompletableFuture<ObservedServer> unused = context.dialer()
+        var _ = context.dialer()
                 .connect(address)
                 .thenCompose(this::identify)
-                .whenComplete((observed, failure) -> context.executor().execute(() -> onProbeResult(observed)));
+                .whenComplete((observed, _) -> context.executor().execute(() -> onProbeResult(observed)));
     }
 
     private CompletableFuture<ObservedServer> identify(StatefulRedisConnection<String, String> connection) {
@@ -163,8 +163,8 @@ final class AddressMoveDetector {
                 context.connectTimeoutNanos(),
                 StallAwareTimeout.schedulerOf(context.client().eventLoopOf(connection)),
                 () -> observed.completeExceptionally(new TimeoutException()));
-        return observed.whenComplete((server, failure) -> {
-            CompletableFuture<Void> unused = connection.closeAsync();
+        return observed.whenComplete((_, _) -> {
+            var _ = connection.closeAsync();
         });
     }
 

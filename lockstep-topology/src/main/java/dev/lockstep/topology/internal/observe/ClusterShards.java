@@ -88,7 +88,7 @@ final class ClusterShards implements Shards {
 
     /** The primaries of another cluster, by the map of one of its nodes. */
     private List<NodeAddress> primariesOf(List<MemberList> cluster) {
-        NodeProbe reporter = Objects.requireNonNull(nodes.get(cluster.get(0).reporter()));
+        NodeProbe reporter = Objects.requireNonNull(nodes.get(cluster.getFirst().reporter()));
         return Objects.requireNonNull(reporter.slotMap()).nodes().stream()
                 .filter(ClusterNode::primary)
                 .map(node -> node.myself() ? reporter.address() : node.address())
@@ -173,7 +173,7 @@ final class ClusterShards implements Shards {
         firstMapAtNanos = lastInput.maps().isEmpty() && layout.shards().isEmpty() ? nowNanos : firstMapAtNanos;
         lastInput = input;
         if (switched) {
-            nodes.forget(probe -> true);
+            nodes.forget(_ -> true);
         }
         SlotDecision before = decision;
         List<ClusterReply> ownReplies = selector.ownReplies(replies);
@@ -303,7 +303,7 @@ final class ClusterShards implements Shards {
 
     private ShardTracker trackerOf(ShardLayout.ShardEntry entry) {
         return trackersByShard.computeIfAbsent(
-                entry.name(), name -> new ShardTracker(name, context, this::diagnosis, primary -> true));
+                entry.name(), name -> new ShardTracker(name, context, this::diagnosis, _ -> true));
     }
 
     /** The probe of a member; null if there is none, or another node answers at its address. */
@@ -400,7 +400,7 @@ final class ClusterShards implements Shards {
                     ClusterNode owner = decision.nodes().get(entry.ownerId());
                     int firstSlot = entry.slots().isEmpty()
                             ? KeySlot.COUNT
-                            : entry.slots().get(0).first();
+                            : entry.slots().getFirst().first();
                     return new SortableShard(shard, firstSlot, owner == null ? "" : String.valueOf(owner.address()));
                 })
                 .sorted(Comparator.comparingInt(SortableShard::firstSlot).thenComparing(SortableShard::address))

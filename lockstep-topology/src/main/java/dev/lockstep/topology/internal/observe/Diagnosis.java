@@ -148,7 +148,7 @@ public record Diagnosis(
         }
         // If sentinels reply but their primary is unreachable, the kind is NO_PRIMARY. Otherwise it is the most
         // informative kind found.
-        Kind kind = anySentinelReachable && findings.get(0).problem().kind() == Kind.UNREACHABLE
+        Kind kind = anySentinelReachable && findings.getFirst().problem().kind() == Kind.UNREACHABLE
                 ? Kind.NO_PRIMARY
                 : findings.stream()
                         .map(finding -> finding.problem().kind())

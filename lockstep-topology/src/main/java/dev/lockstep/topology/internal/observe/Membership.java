@@ -25,7 +25,7 @@ final class Membership {
      */
     Set<NodeAddress> update(Set<NodeAddress> listed, boolean authoritative, long nowNanos) {
         if (!authoritative) {
-            lastListedNanos.replaceAll((address, listedNanos) -> nowNanos);
+            lastListedNanos.replaceAll((_, _) -> nowNanos);
         }
         for (NodeAddress address : listed) {
             lastListedNanos.put(address, nowNanos);

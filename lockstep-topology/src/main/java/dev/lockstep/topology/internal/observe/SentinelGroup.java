@@ -123,7 +123,7 @@ final class SentinelGroup {
         Set<NodeAddress> listed = new HashSet<>(seeds);
         listed.addAll(addressById.values());
         for (SentinelReport report : currentReports()) {
-            report.otherSentinels().forEach((id, address) -> listed.add(addressById.computeIfAbsent(id, i -> address)));
+            report.otherSentinels().forEach((id, address) -> listed.add(addressById.computeIfAbsent(id, _ -> address)));
         }
         // While no sentinel is reachable, the list is unreliable, so none is dropped.
         Set<NodeAddress> members = membership.update(listed, !reachableProbes().isEmpty(), nowNanos);

@@ -89,7 +89,7 @@ final class SingleShard implements Shards {
         this.isolation = sentinels == null ? null : new IsolationMonitor(sentinels, context.aliases());
         String name = deployment.primaryName();
         this.tracker = new ShardTracker(
-                name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis, this::admits);
+                name != null ? name : deployment.seeds().getFirst().toString(), context, this::diagnosis, this::admits);
         this.moveDetector = new AddressMoveDetector(context, this::onBetterPrimary);
         this.seedReconnector = new SeedReconnector(context, nodes);
         this.unrelatedSeeds = new UnrelatedSeedDetector(context.histories(), Shards.warnings(context));
@@ -100,7 +100,7 @@ final class SingleShard implements Shards {
     public long poll(long nowNanos) {
         if (sentinels != null && sentinels.select(nodes.all(), nowNanos)) {
             tracker.forgetEpoch();
-            nodes.forget(probe -> true);
+            nodes.forget(_ -> true);
         }
         long dueNanos = sentinels == null ? Long.MAX_VALUE : sentinels.poll(nowNanos, sentinelIntervalNanos(nowNanos));
         updateProbes(nowNanos);
@@ -151,7 +151,7 @@ final class SingleShard implements Shards {
     private @Nullable NodeProbe onlySeedWithoutPrimary() {
         List<NodeAddress> seeds = context.deployment().seeds();
         boolean applies = context.purpose() == WatcherPurpose.CLIENT && sentinels == null && seeds.size() == 1;
-        return applies && tracker.acceptedAddress() == null ? nodes.get(seeds.get(0)) : null;
+        return applies && tracker.acceptedAddress() == null ? nodes.get(seeds.getFirst()) : null;
     }
 
     /** That is no outage, so the polls are the usual ones. */
@@ -159,7 +159,7 @@ final class SingleShard implements Shards {
         NodeProbe seed = Objects.requireNonNull(onlySeedWithoutPrimary());
         return Math.min(
                 seed.poll(nowNanos, context.healthyIntervalNanos(), /* failoverSuspected= */ false),
-                nodes.redial(probe -> !replicaEndpoint.isSettled(), nowNanos));
+                nodes.redial(_ -> !replicaEndpoint.isSettled(), nowNanos));
     }
 
     @Override
@@ -362,7 +362,7 @@ final class SingleShard implements Shards {
         if (listedBySentinels.contains(one) != listedBySentinels.contains(other)) {
             return listedBySentinels.contains(one) ? one : other;
         }
-        NodeAddress first = context.deployment().seeds().get(0); // a later seed may be an endpoint for reads
+        NodeAddress first = context.deployment().seeds().getFirst(); // a later seed may be an endpoint for reads
         if (one.equals(first) || other.equals(first)) {
             return first;
         }
@@ -441,7 +441,7 @@ final class SingleShard implements Shards {
     private NodeAddress likeliestPrimarySeed() {
         List<NodeAddress> seeds = context.deployment().seeds();
         if (seeds.size() == 1) {
-            return seeds.get(0);
+            return seeds.getFirst();
         }
         NodeAddress accepted = tracker.acceptedAddress();
         if (accepted != null) {
@@ -449,7 +449,7 @@ final class SingleShard implements Shards {
         }
         // The URI distinguishes a writer endpoint from reader endpoints.
         if (context.firstSeedWrites()) {
-            return context.aliases().canonical(seeds.get(0));
+            return context.aliases().canonical(seeds.getFirst());
         }
         Comparator<ReplicationInfo> byLikelihood = Comparator.comparingLong(this::countSeedsRelatedTo)
                 .thenComparingInt(info -> info.replicas().size())
@@ -469,7 +469,7 @@ final class SingleShard implements Shards {
                 best = info;
             }
         }
-        return bestSeed == null ? seeds.get(0) : bestSeed;
+        return bestSeed == null ? seeds.getFirst() : bestSeed;
     }
 
     private long countSeedsRelatedTo(ReplicationInfo primary) {

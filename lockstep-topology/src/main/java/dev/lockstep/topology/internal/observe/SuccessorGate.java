@@ -14,7 +14,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -119,7 +118,7 @@ final class SuccessorGate {
         Map<NodeAddress, DataInspection> results = new HashMap<>();
         boolean complete = true;
         for (NodeAddress address : primaries) {
-            Candidate candidate = candidates.computeIfAbsent(address, first -> new Candidate());
+            Candidate candidate = candidates.computeIfAbsent(address, _ -> new Candidate());
             DataInspection result = candidate.result;
             boolean usable = result != null && (expectedRunId == null || expectedRunId.equals(result.runId()));
             if (result != null && usable) {
@@ -154,8 +153,8 @@ final class SuccessorGate {
             return;
         }
         candidate.inFlight = true;
-        CompletableFuture<DataInspection> unused = DataInspection.of(address, context)
-                .whenComplete((result, failure) -> context.executor().execute(() -> onInspected(candidate, result)));
+        var _ = DataInspection.of(address, context)
+                .whenComplete((result, _) -> context.executor().execute(() -> onInspected(candidate, result)));
     }
 
     private void onInspected(Candidate candidate, @Nullable DataInspection result) {

@@ -85,14 +85,16 @@ public final class WatcherLoop implements AutoCloseable {
 
     private final List<Registration> registrations = new CopyOnWriteArrayList<>();
     private final AtomicBoolean woken = new AtomicBoolean();
-    private final Thread thread = new Thread(this::run, "lockstep-topology-" + THREAD_COUNTER.incrementAndGet());
+    private final Thread thread = Thread.ofPlatform()
+            .name("lockstep-topology-" + THREAD_COUNTER.incrementAndGet())
+            .daemon()
+            .unstarted(this::run);
     private final long lingerNanos;
     private volatile boolean closed;
 
     /** @param linger for how long tasks are collected after the first one, so that one cycle handles them all */
     public WatcherLoop(Duration linger) {
         this.lingerNanos = linger.toNanos();
-        thread.setDaemon(true);
     }
 
     public void start() {
@@ -153,7 +155,7 @@ public final class WatcherLoop implements AutoCloseable {
     }
 
     private static void parkUntil(long deadlineNanos) {
-        boolean unused = Thread.interrupted(); // a listener may have left the flag set, and no park would wait then
+        var _ = Thread.interrupted(); // a listener may have left the flag set, and no park would wait then
         LockSupport.parkNanos(deadlineNanos - System.nanoTime());
     }
 
@@ -168,7 +170,7 @@ public final class WatcherLoop implements AutoCloseable {
         boolean interrupted = Thread.interrupted(); // a caller that closes because of an interrupt waits too
         try {
             thread.join(JOIN_TIMEOUT_MILLIS);
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             interrupted = true;
         }
         if (interrupted) {

@@ -63,8 +63,8 @@ public record DataInspection(@Nullable String runId, long keyCount, Duration dat
                 context.connectTimeoutNanos(),
                 StallAwareTimeout.schedulerOf(context.client().eventLoopOf(connection)),
                 () -> inspection.completeExceptionally(new TimeoutException()));
-        return inspection.whenComplete((result, failure) -> {
-            CompletableFuture<Void> unused = connection.closeAsync();
+        return inspection.whenComplete((_, _) -> {
+            var _ = connection.closeAsync();
         });
     }
 
@@ -75,7 +75,7 @@ public record DataInspection(@Nullable String runId, long keyCount, Duration dat
             CompletableFuture<Long> idle = dispatchForText(commands, "RANDOMKEY")
                     .thenCompose(key -> dispatchForText(commands, "OBJECT", "IDLETIME", key))
                     .thenApply(Long::valueOf)
-                    .exceptionally(failure -> UNKNOWN);
+                    .exceptionally(_ -> UNKNOWN);
             longest = longest.thenCombine(idle, Math::max);
         }
         return longest;
@@ -86,7 +86,7 @@ public record DataInspection(@Nullable String runId, long keyCount, Duration dat
         CompletableFuture<String> selected =
                 database == 0 ? CompletableFuture.completedFuture("OK") : dispatchForText(commands, "SELECT", "0");
         return selected.thenCompose(
-                        done -> dispatch(commands, new ValueListOutput<>(StringCodec.UTF8), "HVALS", CutOverMarks.KEY))
-                .exceptionally(failure -> List.of());
+                        _ -> dispatch(commands, new ValueListOutput<>(StringCodec.UTF8), "HVALS", CutOverMarks.KEY))
+                .exceptionally(_ -> List.of());
     }
 }

@@ -149,7 +149,7 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
         if (!context.dialer().deployment().supportsHandshake()) {
             Query query = identityPoller.state() == State.IDENTIFIED ? Query.PING : Query.SERVER;
             CompletableFuture<@Nullable String> pong = ping(connection.async());
-            return pong.thenApply(done -> new PollResult(Map.of(query, pong), null, PrimaryCapabilities.NONE));
+            return pong.thenApply(_ -> new PollResult(Map.of(query, pong), null, PrimaryCapabilities.NONE));
         }
         Suspicion suspicion = failoverSuspected ? Suspicion.FAILOVER : isSuspected() ? Suspicion.NODE : Suspicion.NONE;
         boolean clientCountDue = context.schedule().countsConnections()
@@ -203,16 +203,16 @@ public final class NodeProbe extends ServerProbe<StatefulRedisConnection<String,
             }
         }
         return CompletableFuture.allOf(texts.values().toArray(CompletableFuture<?>[]::new))
-                .thenCombine(slotMap, (done, slotMapReply) -> new PollResult(texts, slotMapReply, null));
+                .thenCombine(slotMap, (_, slotMapReply) -> new PollResult(texts, slotMapReply, null));
     }
 
     private static CompletableFuture<@Nullable String> ping(RedisAsyncCommands<String, String> commands) {
-        return AdminConnection.dispatchForText(commands, "PING").thenApply(pong -> null);
+        return AdminConnection.dispatchForText(commands, "PING").thenApply(_ -> null);
     }
 
     /** A refusal does not fail the poll: many users and managed services lack CONFIG. */
     private void readNodeTimeout(RedisAsyncCommands<String, String> commands) {
-        CompletableFuture<?> unused = commands.configGet(FailoverEstimates.NODE_TIMEOUT)
+        var _ = commands.configGet(FailoverEstimates.NODE_TIMEOUT)
                 .toCompletableFuture()
                 .thenAccept(settings ->
                         nodeTimeout = FailoverEstimates.parseMillis(settings.get(FailoverEstimates.NODE_TIMEOUT)));

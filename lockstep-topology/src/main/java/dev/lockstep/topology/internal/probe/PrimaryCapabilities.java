@@ -81,9 +81,8 @@ record PrimaryCapabilities(
         command[0] = "CLIENT";
         System.arraycopy(arguments, 0, command, 1, arguments.length);
         CompletableFuture<@Nullable UnkeptReason> reason = new CompletableFuture<>();
-        CompletableFuture<?> unused = AdminConnection.dispatch(
-                        commands, new NestedMultiOutput<>(StringCodec.UTF8), command)
-                .whenComplete((reply, failure) -> {
+        var _ = AdminConnection.dispatch(commands, new NestedMultiOutput<>(StringCodec.UTF8), command)
+                .whenComplete((_, failure) -> {
                     String error = ErrorReplies.of(failure);
                     if (failure == null) {
                         reason.complete(null);

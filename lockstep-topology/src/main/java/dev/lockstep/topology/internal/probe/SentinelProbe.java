@@ -9,7 +9,6 @@ import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.internal.connect.ConnectionStyle;
 import dev.lockstep.topology.internal.connect.Problem;
-import io.lettuce.core.RedisFuture;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.ListOfMapsOutput;
 import io.lettuce.core.output.MapOutput;
@@ -62,7 +61,7 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
         // is harmless. The reverse order would give an old address a new epoch. MASTER alone is not enough: while a
         // failover ends, it reports the old address with the new epoch for about a second.
         CompletableFuture<String> myId = dispatch(connection.async(), new StatusOutput<>(utf8), "SENTINEL", "MYID")
-                .exceptionally(e -> "");
+                .exceptionally(_ -> "");
         CompletableFuture<Map<String, String>> master =
                 dispatch(connection.async(), new MapOutput<>(utf8), "SENTINEL", "MASTER", name);
         CompletableFuture<List<String>> primaryAddress =
@@ -72,7 +71,7 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
         CompletableFuture<List<Map<String, String>>> sentinels =
                 dispatch(connection.async(), new ListOfMapsOutput<>(utf8), "SENTINEL", "SENTINELS", name);
         return CompletableFuture.allOf(myId, master, primaryAddress, replicas, sentinels)
-                .thenApply(done -> new SentinelReport.Replies(
+                .thenApply(_ -> new SentinelReport.Replies(
                                 myId.join(), master.join(), primaryAddress.join(), replicas.join(), sentinels.join())
                         .parse(context.deployment().addressTranslation()));
     }
@@ -103,10 +102,9 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
         CompletableFuture<List<Map<String, String>>> names = connection == null
                 ? CompletableFuture.completedFuture(List.of())
                 : dispatch(connection.async(), new ListOfMapsOutput<>(StringCodec.UTF8), "SENTINEL", "MASTERS");
-        CompletableFuture<List<Map<String, String>>> unused =
-                names.whenComplete((masters, failure) -> context.executor().execute(() -> {
-                    markFailed(Problem.permanent(TopologyException.Kind.UNKNOWN_NAME, describeUnknownName(masters)));
-                }));
+        var _ = names.whenComplete((masters, _) -> context.executor().execute(() -> {
+            markFailed(Problem.permanent(TopologyException.Kind.UNKNOWN_NAME, describeUnknownName(masters)));
+        }));
     }
 
     private Message describeUnknownName(@Nullable List<Map<String, String>> masters) {
@@ -165,6 +163,6 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
             }
         });
         // Each new connection subscribes, and polls right after, since events in between are lost.
-        RedisFuture<Void> unused = connection.async().psubscribe("*");
+        var _ = connection.async().psubscribe("*");
     }
 }

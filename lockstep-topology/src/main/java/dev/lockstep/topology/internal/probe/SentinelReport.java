@@ -146,7 +146,7 @@ public record SentinelReport(
         private static @Nullable NodeAddress parseAddress(@Nullable String host, @Nullable String port) {
             try {
                 return host == null ? null : new NodeAddress(host, Integer.parseInt(String.valueOf(port)));
-            } catch (IllegalArgumentException e) {
+            } catch (IllegalArgumentException _) {
                 return null;
             }
         }

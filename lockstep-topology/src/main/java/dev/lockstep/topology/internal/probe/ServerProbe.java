@@ -138,7 +138,7 @@ public abstract class ServerProbe<C extends StatefulConnection<String, String>, 
             slow = false;
             CompletableFuture<A> thisPoll = sendPoll(connection, nowNanos, failoverSuspected);
             pendingPoll = thisPoll;
-            CompletableFuture<A> unused = thisPoll.whenComplete(
+            var _ = thisPoll.whenComplete(
                     (reply, failure) -> runIfStillPending(thisPoll, () -> onPollCompleted(reply, failure)));
             return nowNanos + context.socketTimeoutNanos() / 2;
         }

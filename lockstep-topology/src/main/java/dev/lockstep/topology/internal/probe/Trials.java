@@ -12,7 +12,6 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
-import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -88,7 +87,7 @@ public final class Trials implements AutoCloseable {
         try {
             return connection.executeForError("RESET") == null && connection.executeForError("DBSIZE") == null;
         } finally {
-            CompletableFuture<Void> unused = connection.close();
+            var _ = connection.close();
         }
     }
 

@@ -90,7 +90,7 @@ public final class AdminConnections implements AutoCloseable {
         all.addAll(sentinels.values());
         CompletableFuture.allOf(all.stream().map(AdminConnection::close).toArray(CompletableFuture<?>[]::new))
                 .orTimeout(CLOSE_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS)
-                .exceptionally(timeout -> null)
+                .exceptionally(_ -> null)
                 .join();
     }
 }

@@ -69,10 +69,10 @@ final class ClientDisconnector {
     private static void disconnect(AdminConnection primary, List<String> ids) {
         // Pipelined. The last reply stands for all: a refusal would be the same for each.
         for (int i = 0; i < ids.size() - 1; i++) {
-            var unused = primary.send("CLIENT", "KILL", "ID", ids.get(i));
+            var _ = primary.send("CLIENT", "KILL", "ID", ids.get(i));
         }
         if (!ids.isEmpty()) {
-            primary.execute("CLIENT", "KILL", "ID", ids.get(ids.size() - 1));
+            primary.execute("CLIENT", "KILL", "ID", ids.getLast());
         }
     }
 
@@ -126,6 +126,6 @@ final class ClientDisconnector {
         return Arrays.stream(line.split(" ", -1))
                 .map(field -> field.split("=", 2))
                 .filter(pair -> pair.length == 2)
-                .collect(Collectors.toMap(pair -> pair[0], pair -> pair[1], (first, second) -> first));
+                .collect(Collectors.toMap(pair -> pair[0], pair -> pair[1], (first, _) -> first));
     }
 }

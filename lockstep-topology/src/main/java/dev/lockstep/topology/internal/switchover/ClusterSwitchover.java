@@ -112,7 +112,7 @@ final class ClusterSwitchover {
         List<Shard> shards = topology.shards();
         if (requestedTarget == null) {
             if (shards.size() == 1) {
-                return shards.get(0);
+                return shards.getFirst();
             }
             throw SwitchoverErrors.refused("the cluster has " + shards.size()
                     + " shards; specify the replica to promote with --to (" + describeReplicas(shards) + ")");

@@ -79,7 +79,7 @@ record FollowerCheck(SwitchoverContext context, NodeAddress primary, Collection<
     private @Nullable ReplicationInfo fetchInfoOrNull(NodeAddress node) {
         try {
             return context.fetchReplicationInfo(node);
-        } catch (RedisException e) {
+        } catch (RedisException _) {
             return null;
         }
     }

@@ -231,7 +231,7 @@ final class Handover {
     private @Nullable RedisException failureOf(CompletableFuture<String> failoverReply) {
         return failoverReply.isCompletedExceptionally()
                 ? sentinel.translateFailure(
-                        failoverReply.handle((reply, reason) -> reason).join(), "SENTINEL", "FAILOVER")
+                        failoverReply.handle((_, reason) -> reason).join(), "SENTINEL", "FAILOVER")
                 : null;
     }
 

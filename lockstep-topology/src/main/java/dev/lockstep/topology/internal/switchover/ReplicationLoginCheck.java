@@ -16,7 +16,6 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
@@ -62,7 +61,7 @@ public final class ReplicationLoginCheck implements ReplicationLoginDecision.Log
             String alternativeHint = decision.viableSuccessors().isEmpty()
                     ? ""
                     : ". All nodes can replicate from "
-                            + decision.viableSuccessors().get(0) + ", so you can promote that replica instead";
+                            + decision.viableSuccessors().getFirst() + ", so you can promote that replica instead";
             throw SwitchoverErrors.refused(
                     String.join("; ", decision.objections()) + alternativeHint
                             + ". To fix the replication credentials or permissions, run",
@@ -115,7 +114,7 @@ public final class ReplicationLoginCheck implements ReplicationLoginDecision.Log
     public String requirepass(NodeAddress server) {
         try {
             return readSetting(server, "requirepass");
-        } catch (RedisCommandExecutionException e) {
+        } catch (RedisCommandExecutionException _) {
             return "";
         }
     }
@@ -123,7 +122,7 @@ public final class ReplicationLoginCheck implements ReplicationLoginDecision.Log
     @Override
     public @Nullable String loginError(NodeAddress server, ReplicationLogin login) {
         return cachedLoginErrors
-                .computeIfAbsent(server, s -> new HashMap<>())
+                .computeIfAbsent(server, _ -> new HashMap<>())
                 .computeIfAbsent(login, l -> Optional.ofNullable(tryLoginWithRetries(server, l)))
                 .orElse(null);
     }
@@ -166,7 +165,7 @@ public final class ReplicationLoginCheck implements ReplicationLoginDecision.Log
             ErrorCode code = ErrorCode.of(error);
             return code == ErrorCode.NOAUTH || code == ErrorCode.NOPERM ? error : checkPsyncPermission(server, login);
         } finally {
-            CompletableFuture<Void> unused = connection.close();
+            var _ = connection.close();
         }
     }
 
@@ -181,7 +180,7 @@ public final class ReplicationLoginCheck implements ReplicationLoginDecision.Log
                 return AclRules.isPsyncAllowed(connection.executeForList("ACL", "LIST"), login.aclUser())
                         ? null
                         : "user " + login.aclUser() + " is not allowed to run PSYNC";
-            } catch (RedisCommandExecutionException e) {
+            } catch (RedisCommandExecutionException _) {
                 return null;
             }
         }

@@ -110,7 +110,7 @@ record SentinelState(
     private static String executeOrDefault(AdminConnection sentinel, String defaultValue, String... command) {
         try {
             return sentinel.execute(command);
-        } catch (RedisCommandExecutionException e) {
+        } catch (RedisCommandExecutionException _) {
             return defaultValue; // an old release, or a missing permission; the answer is optional
         }
     }

@@ -168,7 +168,7 @@ final class SentinelSwitchover {
                 state.replicas().forEach(replica -> nodes.add(replica.address()));
             });
         }
-        Node primary = context.watcher().current().shards().get(0).primary();
+        Node primary = context.watcher().current().shards().getFirst().primary();
         if (primary == null) {
             throw SwitchoverErrors.refused(masterName + " currently has no primary; retry when a primary is available");
         }
@@ -180,7 +180,7 @@ final class SentinelSwitchover {
         if (reversalTarget != null) {
             UnaryOperator<NodeAddress> skipIntermediate =
                     address -> address.equals(reversalTarget) ? primary.address() : address;
-            infoByNode.replaceAll((node, info) -> info.role() == Role.REPLICA
+            infoByNode.replaceAll((_, info) -> info.role() == Role.REPLICA
                     ? ReplicationAddresses.withTranslatedAddresses(info, skipIntermediate)
                     : info);
         }
@@ -209,7 +209,7 @@ final class SentinelSwitchover {
             }
         });
         aliases.removeIf(other -> !context.isSameServer(other, primary));
-        infoByNode.replaceAll((node, info) -> ReplicationAddresses.withTranslatedAddresses(
+        infoByNode.replaceAll((_, info) -> ReplicationAddresses.withTranslatedAddresses(
                 info, address -> aliases.contains(address) ? primary : address));
     }
 
@@ -364,7 +364,7 @@ final class SentinelSwitchover {
             return expectedPriorities.entrySet().stream()
                     .allMatch(each -> each.getValue()
                             .equals(reported.get(context.watcher().known(each.getKey()))));
-        } catch (RedisException e) {
+        } catch (RedisException _) {
             return !sentinel.equals(decision.sentinel());
         }
     }
@@ -478,7 +478,7 @@ final class SentinelSwitchover {
         try {
             SentinelState state = fetchState(sentinel);
             return state.primary().equals(primary) && state.flags().equals(Set.of("master"));
-        } catch (RedisException e) {
+        } catch (RedisException _) {
             return false;
         }
     }

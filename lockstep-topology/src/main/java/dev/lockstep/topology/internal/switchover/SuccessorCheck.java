@@ -179,7 +179,7 @@ final class SuccessorCheck {
 
     /** The objections as sentences. The first stays in lower case, since it follows a colon. */
     private String joinObjections() {
-        StringBuilder text = new StringBuilder(objections.get(0));
+        StringBuilder text = new StringBuilder(objections.getFirst());
         for (String objection : objections.subList(1, objections.size())) {
             text.append(". ").append(Character.toUpperCase(objection.charAt(0))).append(objection.substring(1));
         }

@@ -73,13 +73,12 @@ public final class SwitchoverContext implements AutoCloseable {
             Consumer<String> warnings) {
         SwitchoverContext context = new SwitchoverContext(watcher, connections, clock, options, progress, warnings);
         CompletableFuture<Switchover> result = new CompletableFuture<>();
-        Thread thread = new Thread(() -> context.complete(result, target), "lockstep-switchover");
-        thread.start();
+        Thread thread = Thread.ofPlatform().name("lockstep-switchover").start(() -> context.complete(result, target));
         boolean interrupted = false;
         while (true) {
             try {
                 return result.get();
-            } catch (InterruptedException e) {
+            } catch (InterruptedException _) {
                 interrupted = true;
                 context.cancelRequested = true;
             } catch (ExecutionException e) {
@@ -196,10 +195,10 @@ public final class SwitchoverContext implements AutoCloseable {
         try {
             String runId = fetchRunId(other);
             return runId != null && runId.equals(fetchRunId(dataNode(known)));
-        } catch (RedisException e) {
+        } catch (RedisException _) {
             return false;
         } finally {
-            CompletableFuture<Void> unused = other.close();
+            var _ = other.close();
         }
     }
 

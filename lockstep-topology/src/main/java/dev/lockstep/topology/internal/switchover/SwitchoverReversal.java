@@ -74,7 +74,7 @@ record SwitchoverReversal(
         try {
             return new ReplicationLoginCheck(context.connections())
                     .decide(oldPrimary, List.of(primary), unableToFollow, /* demoted= */ true);
-        } catch (RedisException e) {
+        } catch (RedisException _) {
             return new ReplicationLoginDecision(List.of(), List.of(), List.of());
         }
     }

@@ -87,7 +87,7 @@ final class TlsFiles {
                     BasicFileAttributes attributes = Files.readAttributes(file, BasicFileAttributes.class);
                     fingerprint.add(attributes.lastModifiedTime());
                     fingerprint.add(attributes.size());
-                } catch (IOException e) {
+                } catch (IOException _) {
                     fingerprint.add("gone");
                 }
             }
@@ -131,7 +131,7 @@ final class TlsFiles {
                     "the file contains a key but no certificate; specify the certificate with certFile");
         }
         List<X509Certificate> chain = parseCertificates("certFile", certFile, readBytes("certFile", certFile));
-        if (!isKeyPair(key, chain.get(0).getPublicKey())) {
+        if (!isKeyPair(key, chain.getFirst().getPublicKey())) {
             throw new GeneralSecurityException("the key does not match the first certificate in certFile " + certFile);
         }
         KeyStore store = KeyStore.getInstance("PKCS12");

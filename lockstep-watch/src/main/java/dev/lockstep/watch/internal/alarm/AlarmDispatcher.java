@@ -13,7 +13,6 @@ import java.time.Clock;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.Collections;
 import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
@@ -218,7 +217,7 @@ public final class AlarmDispatcher implements AutoCloseable {
     }
 
     private FailoverAlarmGrouper grouperOf(String name) {
-        return groupers.computeIfAbsent(name, first -> new FailoverAlarmGrouper(FailoverAlarmGrouper.Saved.EMPTY));
+        return groupers.computeIfAbsent(name, _ -> new FailoverAlarmGrouper(FailoverAlarmGrouper.Saved.EMPTY));
     }
 
     private boolean raisesAlarms(Issue issue) {
@@ -234,9 +233,8 @@ public final class AlarmDispatcher implements AutoCloseable {
             List<Delivery> all = new ArrayList<>(deliveryLog);
             outboxes.forEach(outbox -> outbox.waiting().forEach(all::add));
             all.sort(Comparator.comparing(Delivery::at));
-            Collections.reverse(all);
             cachedView = new AlarmView(
-                    all.stream().limit(AlarmView.MAX_DELIVERIES).toList(),
+                    all.reversed().stream().limit(AlarmView.MAX_DELIVERIES).toList(),
                     outboxes.stream().map(Outbox::view).toList());
         }
         return cachedView;
@@ -374,7 +372,7 @@ public final class AlarmDispatcher implements AutoCloseable {
     public void close() {
         try {
             awaitIdle();
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
         }
         threads.shutdownNow();

@@ -86,7 +86,7 @@ enum AlarmFormat {
     /** @param secret signs the request, or is PagerDuty's routing key */
     Request request(URI uri, @Nullable String secret, List<Alarm> alarms, long nowMillis) {
         return switch (this) {
-            case JSON -> new Request(uri, alarms.get(0));
+            case JSON -> new Request(uri, alarms.getFirst());
             case SLACK ->
                 new Request(
                         uri,
@@ -107,7 +107,7 @@ enum AlarmFormat {
                                 Map.of("content", chatFormatter().format(alarms, nowMillis))));
             case FEISHU ->
                 new Request(uri, forFeishu(chatFormatter().format(alarms, nowMillis), secret, nowMillis / 1_000));
-            case PAGERDUTY -> new Request(uri, forPagerDuty(alarms.get(0), Objects.requireNonNull(secret), false));
+            case PAGERDUTY -> new Request(uri, forPagerDuty(alarms.getFirst(), Objects.requireNonNull(secret), false));
             case ALERTMANAGER ->
                 new Request(
                         URI.create(uri.toString().replaceFirst("(" + ALERTS_PATH + ")?/*(?=[?#]|$)", ALERTS_PATH)),

@@ -57,7 +57,7 @@ public interface AlarmReceiver {
 
         @Override
         public void deliver(List<Alarm> alarms, long nowMillis) throws IOException, InterruptedException {
-            Alarm alarm = alarms.get(0);
+            Alarm alarm = alarms.getFirst();
             ProcessBuilder builder = new ProcessBuilder("sh", "-c", line)
                     .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                     .redirectError(ProcessBuilder.Redirect.INHERIT);
@@ -74,9 +74,7 @@ public interface AlarmReceiver {
             Process process = builder.start();
             try {
                 // On another thread, because a command that reads nothing would block a long text beyond the timeout.
-                Thread input = new Thread(() -> writeToStdin(process, alarm), "lockstep-alarm-input");
-                input.setDaemon(true);
-                input.start();
+                Thread.ofPlatform().name("lockstep-alarm-input").daemon().start(() -> writeToStdin(process, alarm));
                 if (!process.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS)) {
                     throw DeliveryException.refused(Message.of("watch.delivery.command-timeout", TIMEOUT.toSeconds()));
                 }

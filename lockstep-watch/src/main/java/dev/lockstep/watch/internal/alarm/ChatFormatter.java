@@ -74,8 +74,8 @@ record ChatFormatter(int maxBytes, UnaryOperator<String> escape) {
             groups.put(kind, group);
         }
         List<String> lines = new ArrayList<>();
-        groups.forEach((kind, group) -> lines.add(
-                line(group.get(group.size() - 1), nowMillis) + summarizeOthers(group.subList(0, group.size() - 1))));
+        groups.forEach((_, group) ->
+                lines.add(line(group.getLast(), nowMillis) + summarizeOthers(group.subList(0, group.size() - 1))));
         return lines;
     }
 

@@ -300,7 +300,7 @@ public final class Outbox {
                     .orElse(null);
         }
         // An alarm that was rejected before is sent alone, to isolate the cause.
-        int count = ready.get(0).refusals > 0
+        int count = ready.getFirst().refusals > 0
                 ? 1
                 : receiver.format()
                         .batchSize(ready.stream().map(each -> each.alarm).toList(), nowMillis);
@@ -382,7 +382,7 @@ public final class Outbox {
         // A single alarm was rejected. That is expected for a parked alarm, so it causes no backoff. Any other alarm
         // is bypassed once it reaches the threshold.
         if (failure.refused && message.bypassed == null && message.entries.size() == 1) {
-            QueuedAlarm only = message.entries.get(0);
+            QueuedAlarm only = message.entries.getFirst();
             if (only.parked) {
                 consecutiveFailures = 0;
                 delayMillis = receiver.format().minIntervalMillis;

@@ -194,13 +194,15 @@ public final class WebhookReceiver implements AlarmReceiver {
         }
         post(target, format.request(target.uri, target.secret, alarms, nowMillis));
         // Resolve the incident that a test alarm has opened.
-        if (format == AlarmFormat.PAGERDUTY && alarms.get(0).finding().code().equals(Alarm.TEST)) {
+        if (format == AlarmFormat.PAGERDUTY
+                && alarms.getFirst().finding().code().equals(Alarm.TEST)) {
             try {
                 post(
                         target,
                         new AlarmFormat.Request(
                                 target.uri,
-                                AlarmFormat.forPagerDuty(alarms.get(0), Objects.requireNonNull(target.secret), true)));
+                                AlarmFormat.forPagerDuty(
+                                        alarms.getFirst(), Objects.requireNonNull(target.secret), true)));
             } catch (DeliveryException e) {
                 throw DeliveryException.refused(Message.of("watch.delivery.test-unresolved", e.localizableMessage()));
             }

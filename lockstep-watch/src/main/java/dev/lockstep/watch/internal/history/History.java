@@ -113,7 +113,7 @@ public final class History {
         // A span cannot have begun in the future. It seems so after the clock was set back.
         Span before = openSpanByAddress.computeIfPresent(
                 address,
-                (same, span) ->
+                (_, span) ->
                         span.from > nowMillis ? new Span(span.shard, address, span.state, nowMillis, nowMillis) : span);
         if (before != null && before.state.equals(state) && before.shard.equals(shard)) {
             return before;
@@ -130,7 +130,7 @@ public final class History {
     public synchronized boolean wasPreviouslyIn(String address, String state) {
         return closedSpans.stream()
                 .filter(span -> span.address.equals(address))
-                .reduce((earlier, later) -> later)
+                .reduce((_, later) -> later)
                 .filter(span -> span.state.equals(state))
                 .isPresent();
     }
@@ -151,8 +151,8 @@ public final class History {
             closedSpans.removeFirst();
         }
         while (!events.isEmpty()
-                && (events.size() > MAX_EVENTS || events.get(0).at().toEpochMilli() < cutoffMillis)) {
-            events.remove(0);
+                && (events.size() > MAX_EVENTS || events.getFirst().at().toEpochMilli() < cutoffMillis)) {
+            events.removeFirst();
         }
     }
 

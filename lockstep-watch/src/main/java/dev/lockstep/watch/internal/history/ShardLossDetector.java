@@ -143,8 +143,9 @@ final class ShardLossDetector {
             return null;
         }
         List<WriteInterval> lostIntervals = lostIntervals(previous, current);
-        long keptUntilMillis =
-                lostIntervals.isEmpty() ? previous.at() : lostIntervals.get(0).fromMillis();
+        long keptUntilMillis = lostIntervals.isEmpty()
+                ? previous.at()
+                : lostIntervals.getFirst().fromMillis();
         return new Loss(
                 Loss.truncateToSecond(current.at()),
                 shard.name(),
@@ -232,8 +233,8 @@ final class ShardLossDetector {
         long writes = lostIntervals.stream()
                 .mapToLong(each -> each.writesAfter(current.cut()))
                 .sum();
-        boolean wasFarBehind =
-                !lostIntervals.isEmpty() && previous.at() - lostIntervals.get(0).untilMillis() >= FAR_BEHIND_MILLIS;
+        boolean wasFarBehind = !lostIntervals.isEmpty()
+                && previous.at() - lostIntervals.getFirst().untilMillis() >= FAR_BEHIND_MILLIS;
         return writes >= ALWAYS_SIGNIFICANT_COUNT || wasFarBehind ? writes : 0;
     }
 

@@ -60,7 +60,7 @@ final class SlotMoveLossDetector {
                 moves.merge(
                         name,
                         new Move(before, sample, peakKeys, Set.copyOf(lastShards.keySet()), nowMillis),
-                        (first, next) ->
+                        (first, _) ->
                                 new Move(first.from, first.sample, first.peakKeys, first.existingShards, nowMillis));
             }
         });

@@ -10,18 +10,14 @@ public final class Threads {
     private Threads() {}
 
     public static ThreadFactory daemonFactory(String name) {
-        return task -> {
-            Thread thread = new Thread(task, name);
-            thread.setDaemon(true);
-            return thread;
-        };
+        return Thread.ofPlatform().name(name).daemon().factory();
     }
 
     /** Waits for an executor that was shut down, and returns whether it has terminated. */
     public static boolean awaitTermination(ExecutorService executor, long seconds) {
         try {
             return executor.awaitTermination(seconds, TimeUnit.SECONDS);
-        } catch (InterruptedException e) {
+        } catch (InterruptedException _) {
             Thread.currentThread().interrupt();
             return false;
         }

@@ -56,7 +56,7 @@ public record Issue(
         Map<List<String>, List<Issue>> groups = new LinkedHashMap<>();
         for (Finding finding : findings) {
             Issue fresh = of(finding, Instant.ofEpochMilli(nowMillis));
-            groups.computeIfAbsent(fresh.identity(), identity -> new ArrayList<>())
+            groups.computeIfAbsent(fresh.identity(), _ -> new ArrayList<>())
                     .add(of(finding, since.getOrDefault(fresh.identity(), fresh.since)));
         }
         return worstFirst(groups.values().stream().map(Issue::merge).toList());
@@ -82,7 +82,7 @@ public record Issue(
 
     /** One rule may find several things at one server, such as two settings that differ. */
     private static Issue merge(List<Issue> group) {
-        Issue first = group.get(0);
+        Issue first = group.getFirst();
         if (group.size() == 1) {
             return first;
         }

@@ -50,7 +50,7 @@ final class CopyMembers {
      * process.
      */
     static List<MemberView> of(List<PollResult> results) {
-        if (results.size() == 1 && results.get(0).member() == null) {
+        if (results.size() == 1 && results.getFirst().member() == null) {
             return List.of();
         }
         List<PollResult> reachable =
@@ -77,7 +77,7 @@ final class CopyMembers {
                 resultsByMember.values().stream().filter(List::isEmpty).toList();
         // Assume that the only unidentified URL is the only missing member, so that one cause raises one alarm.
         if (missingMembers.size() == 1 && unidentified.size() == 1) {
-            missingMembers.get(0).add(unidentified.remove(0));
+            missingMembers.getFirst().add(unidentified.removeFirst());
         }
         List<MemberView> members = new ArrayList<>();
         resultsByMember.forEach((member, memberResults) -> {
@@ -140,12 +140,12 @@ final class CopyMembers {
         Message problem = firstProblem(states);
         return new CopyState(
                 1,
-                states.get(0).from(),
-                states.get(0).to(),
+                states.getFirst().from(),
+                states.getFirst().to(),
                 counted.stream()
                         .map(CopyState::phase)
                         .min(Comparator.comparingInt(PHASES::indexOf))
-                        .orElse(PHASES.get(0)),
+                        .orElse(PHASES.getFirst()),
                 merged(counted, CopyState::keysPerSecond, Long::sum),
                 merged(counted, CopyState::commandsPerSecond, Long::sum),
                 endIsKnown ? merged(copying, CopyState::secondsLeft, Math::max) : null,

@@ -121,7 +121,7 @@ public final class CopyMonitor {
         List<PollResult> all =
                 IntStream.range(0, urls.size()).mapToObj(results::get).toList();
         List<MemberView> members = CopyMembers.of(all);
-        PollResult first = all.get(0);
+        PollResult first = all.getFirst();
         // The member list is empty for a copy of one process, whose state is then used directly.
         CopyState state = members.isEmpty() && first.error() == null ? first.state() : CopyMembers.aggregate(members);
         // "Complete" means that each member is reachable at exactly one URL, which also holds for an empty list.
@@ -137,7 +137,7 @@ public final class CopyMonitor {
 
     private CopyView view(boolean reached, List<Issue> issues, @Nullable CopyState state, List<MemberView> members) {
         String health = Issue.health(Issue.worstRank(issues));
-        return new CopyView(name, urls.get(0).toString(), health, reached, issues, List.of(), state, members);
+        return new CopyView(name, urls.getFirst().toString(), health, reached, issues, List.of(), state, members);
     }
 
     private CopyState fetchState(URI url) throws IOException {

@@ -196,10 +196,9 @@ public final class CopyRules {
         firstSeenMillisByCode
                 .keySet()
                 .retainAll(findings.stream().map(Finding::code).toList());
-        firstSeenMillisByCode.replaceAll(
-                (code, first) -> Math.min(first, nowMillis)); // the clock may have been set back
+        firstSeenMillisByCode.replaceAll((_, first) -> Math.min(first, nowMillis)); // the clock may have been set back
         findings.removeIf(finding ->
-                nowMillis - firstSeenMillisByCode.computeIfAbsent(finding.code(), first -> nowMillis) < DEBOUNCE_MILLIS
+                nowMillis - firstSeenMillisByCode.computeIfAbsent(finding.code(), _ -> nowMillis) < DEBOUNCE_MILLIS
                         && previous.stream().noneMatch(issue -> issue.code().equals(finding.code())));
         return Issue.fromFindings(previous, findings, nowMillis);
     }

@@ -72,7 +72,7 @@ final class DataMonitor {
                                 Message.of("watch.skipped.restart", Loss.truncateToSecond(restartedAtMillis))));
             }
         } else if (data != null
-                || nowMillis - awaitingSampleSinceMillis.computeIfAbsent(shard.name(), first -> nowMillis)
+                || nowMillis - awaitingSampleSinceMillis.computeIfAbsent(shard.name(), _ -> nowMillis)
                         >= SAMPLE_GRACE_MILLIS) {
             notChecked.put(
                     shard.name(),

@@ -41,7 +41,7 @@ public final class DataSampleBuffer implements DataListener {
         DataSample sample = DataSample.of(primary.toString(), info, clock.millis());
         if (sample != null) {
             synchronized (this) {
-                List<DataSample> samples = samplesByAddress.computeIfAbsent(primary, first -> new ArrayList<>());
+                List<DataSample> samples = samplesByAddress.computeIfAbsent(primary, _ -> new ArrayList<>());
                 samples.add(sample);
                 if (samples.size() > MAX_SAMPLES_PER_NODE) {
                     samples.remove(samples.get(0).isSameProcess(samples.get(1)) ? 1 : 0);
@@ -60,7 +60,7 @@ public final class DataSampleBuffer implements DataListener {
                         || sample.process().equals(primary.runId()))
                 .toList();
         if (!taken.isEmpty()) {
-            samples.subList(0, samples.indexOf(taken.get(taken.size() - 1)) + 1).clear();
+            samples.subList(0, samples.indexOf(taken.getLast()) + 1).clear();
         }
         return taken;
     }
@@ -69,7 +69,6 @@ public final class DataSampleBuffer implements DataListener {
     synchronized void forgetBefore(long cutoffMillis) {
         samplesByAddress
                 .values()
-                .removeIf(samples ->
-                        samples.isEmpty() || samples.get(samples.size() - 1).at() < cutoffMillis);
+                .removeIf(samples -> samples.isEmpty() || samples.getLast().at() < cutoffMillis);
     }
 }

@@ -137,7 +137,7 @@ public final class DeploymentMonitor {
     }
 
     private OffsetLog offsetLogOf(NodeAddress address) {
-        return offsetLogs.computeIfAbsent(address, first -> new OffsetLog());
+        return offsetLogs.computeIfAbsent(address, _ -> new OffsetLog());
     }
 
     /** Processes a topology, unless a newer one has been processed already. */
@@ -159,8 +159,7 @@ public final class DeploymentMonitor {
             names.add(shard.name());
             failoverDetectors
                     .computeIfAbsent(
-                            shard.name(),
-                            first -> new FailoverDetector(history, this::offsetLogOf, freezeDetectionMillis))
+                            shard.name(), _ -> new FailoverDetector(history, this::offsetLogOf, freezeDetectionMillis))
                     .update(shard, nowMillis);
             List<NodeState> nodes = shard.nodes()
                     .filter(Node::wasProbed)
@@ -204,7 +203,7 @@ public final class DeploymentMonitor {
                 || topology.shards().isEmpty()) {
             return;
         }
-        Shard shard = topology.shards().get(0);
+        Shard shard = topology.shards().getFirst();
         Node primary = shard.primary();
         ReplicationInfo info = primary == null || !primary.reachable() ? null : primary.info();
         if (primary == null || info == null || !data.isLoaded(shard)) {

@@ -114,7 +114,7 @@ public final class HistoryStore implements AutoCloseable {
         this.folder = folder;
         try {
             Path file = OwnerOnly.createDirectories(folder).toRealPath().resolve("lock");
-            lock = FolderLock.acquire(file, pid -> new IOException("in use by another lockstep watch process"));
+            lock = FolderLock.acquire(file, _ -> new IOException("in use by another lockstep watch process"));
         } catch (IOException e) {
             String reason = e instanceof FileAlreadyExistsException
                     ? "not a directory"

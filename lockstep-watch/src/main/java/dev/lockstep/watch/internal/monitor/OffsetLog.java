@@ -150,6 +150,6 @@ final class OffsetLog {
     }
 
     private Sample last() {
-        return samples.get(samples.size() - 1);
+        return samples.getLast();
     }
 }

@@ -50,8 +50,8 @@ final class Page {
     /** The route of each file. */
     static Map<String, WebServer.Route> routes() {
         Map<String, WebServer.Route> routes = new HashMap<>();
-        routes.put("/", query -> read("index.html"));
-        FILES.forEach(file -> routes.put("/" + file, query -> read(file)));
+        routes.put("/", _ -> read("index.html"));
+        FILES.forEach(file -> routes.put("/" + file, _ -> read(file)));
         return routes;
     }
 

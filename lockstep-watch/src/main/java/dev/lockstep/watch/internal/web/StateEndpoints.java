@@ -53,15 +53,15 @@ public final class StateEndpoints {
         routes.put("/api/v1/history", this::history);
         routes.put(
                 "/metrics",
-                query -> HttpReply.metrics(registry -> WatchMeters.bind(state(), failedAlarms.getAsLong(), registry)));
-        routes.put("/healthz", query -> health());
-        routes.put("/readyz", query -> health());
+                _ -> HttpReply.metrics(registry -> WatchMeters.bind(state(), failedAlarms.getAsLong(), registry)));
+        routes.put("/healthz", _ -> health());
+        routes.put("/readyz", _ -> health());
         return routes;
     }
 
     private synchronized HttpReply json(boolean chinese) {
         return cachedJsonByChinese.computeIfAbsent(
-                chinese, first -> HttpReply.json(chinese ? Json.inChinese(state) : Json.inEnglish(state)));
+                chinese, _ -> HttpReply.json(chinese ? Json.inChinese(state) : Json.inEnglish(state)));
     }
 
     private HttpReply history(Map<String, String> query) {
