@@ -67,7 +67,6 @@ public record BackupReport(
      * The facts of a folder that is a backup.
      *
      * @param damage a sentence for each file that is missing or changed
-     * @param damageMessages the same sentences, for translation
      */
     public record Content(
             String deployment,
@@ -75,8 +74,7 @@ public record BackupReport(
             @Nullable Instant latest,
             long bytes,
             int gaps,
-            List<String> damage,
-            List<Message> damageMessages) {}
+            List<Message> damage) {}
 
     /** A copy with these findings instead. */
     public BackupReport withFindings(List<Finding> others) {
@@ -147,8 +145,8 @@ public record BackupReport(
                     "backup-damaged",
                     folder,
                     others == 0
-                            ? content.damageMessages.getFirst()
-                            : Message.of("doctor.backup.damaged.more", content.damageMessages.getFirst(), others),
+                            ? content.damage.getFirst()
+                            : Message.of("doctor.backup.damaged.more", content.damage.getFirst(), others),
                     Message.of("doctor.backup.damaged.risk"),
                     FixText.of(Message.of("doctor.backup.damaged.fix"))
                             .addCommands("lockstep verify " + RedisCli.quoted(folder))

@@ -91,9 +91,11 @@ final class ConsistencyRules {
                     .filter(server -> server.address().equals(fix.node()))
                     .forEach(server -> fixText.add(
                             switch (fix.kind()) {
-                                case USERS -> server.withUserPersistStep(fix.line(), withQuotes);
-                                case SETTING -> server.withPersistStep(fix.line(), PersistSteps.CREDENTIALS);
-                                case BY_HAND -> FixText.of(fix.lineMessage());
+                                case USERS ->
+                                    server.withUserPersistStep(fix.line().toString(), withQuotes);
+                                case SETTING ->
+                                    server.withPersistStep(fix.line().toString(), PersistSteps.CREDENTIALS);
+                                case BY_HAND -> FixText.of(fix.line());
                             }));
         }
         // A failing login may be all that keeps a server from syncing: a replica whose primary restarted empty, or a

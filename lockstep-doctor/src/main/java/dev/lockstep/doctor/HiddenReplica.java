@@ -56,12 +56,7 @@ public record HiddenReplica(
     }
 
     /** Why it does not answer, for people. Unlike {@link Node#problem}, this advises no setting of a server. */
-    public String explanation() {
-        return explanationMessage().toString();
-    }
-
-    /** As {@link #explanation}, for translation. */
-    public Message explanationMessage() {
+    public Message explanation() {
         return listed == null ? Message.of("doctor.hidden.unlisted") : Message.of("doctor.hidden.in-sync");
     }
 }

@@ -206,7 +206,7 @@ final class SentinelForecast {
                 : Message.of(
                         "doctor.failover.sentinel.eta-if-majority",
                         seconds,
-                        facts.electorate().countMessage());
+                        facts.electorate().count());
     }
 
     /** The time since the primary's last valid reply. A sentinel that started later reports less. */

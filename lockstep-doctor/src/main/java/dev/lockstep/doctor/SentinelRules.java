@@ -62,15 +62,15 @@ final class SentinelRules {
         String resetCommands = resetCommands(facts);
         FixText fix = new FixText();
         if (electorate.silent() > 0) {
-            fix.add(Message.of("doctor.sentinels.start", electorate.countMessage()));
+            fix.add(Message.of("doctor.sentinels.start", electorate.count()));
         } else if (electorate.replaced() > 0 && resetCommands.isEmpty()) {
-            fix.add(Message.of("doctor.sentinels.reset-later", electorate.countMessage()));
+            fix.add(Message.of("doctor.sentinels.reset-later", electorate.count()));
         } else if (electorate.replaced() > 0) {
-            fix.add(Message.of("doctor.sentinels.reset", electorate.countMessage()));
+            fix.add(Message.of("doctor.sentinels.reset", electorate.count()));
         } else if (electorate.answering() > electorate.known()) {
             fix.add(undiscoveredFix());
         } else {
-            fix.add(Message.of("doctor.sentinels.check", electorate.countMessage()));
+            fix.add(Message.of("doctor.sentinels.check", electorate.count()));
         }
         if (resetCommands.isEmpty()) {
             return fix.add(Message.of("doctor.sentinels.no-reset"));
@@ -79,9 +79,9 @@ final class SentinelRules {
         if (electorate.replaced() > 0
                 && electorate.silent() == 0
                 && facts.topology().shards().stream().flatMap(Shard::nodes).allMatch(Node::reachable)) {
-            fix.add(electorate.cureMessage()).addCommands(resetCommands);
+            fix.add(electorate.cure()).addCommands(resetCommands);
         } else if (electorate.replaced() > 0) {
-            fix.add(electorate.cureMessage()).addOptIn(Message.of("doctor.sentinels.reset-anyway"), resetCommands);
+            fix.add(electorate.cure()).addOptIn(Message.of("doctor.sentinels.reset-anyway"), resetCommands);
         } else if (electorate.silent() > 0) {
             fix.addOptIn(Message.of("doctor.sentinels.replace"), resetCommands);
         }

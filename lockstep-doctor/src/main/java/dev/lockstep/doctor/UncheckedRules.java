@@ -133,7 +133,7 @@ final class UncheckedRules {
             shard.replicas()
                     .forEach(replica -> facts.asHiddenReplica(shard, replica)
                             .ifPresent(hidden ->
-                                    reasonByLocation.put(replica.where().name(), hidden.explanationMessage())));
+                                    reasonByLocation.put(replica.where().name(), hidden.explanation())));
         }
     }
 

@@ -20,7 +20,7 @@ class BackupReportTest {
     private static BackupReport report(Instant latest, BackupReport.Upload upload) {
         return BackupReport.of(
                 "/b",
-                new BackupReport.Content("redis://a", ago(999), latest, 1, 0, List.of(), List.of()),
+                new BackupReport.Content("redis://a", ago(999), latest, 1, 0, List.of()),
                 upload,
                 Duration.ofMinutes(10),
                 NOW);

@@ -50,7 +50,6 @@ final class BackupAgeOption {
                 state.latest().orElse(null),
                 state.bytes(),
                 state.gaps().size(),
-                state.damage(),
                 state.damageMessages());
     }
 

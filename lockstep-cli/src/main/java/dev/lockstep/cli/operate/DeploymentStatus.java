@@ -239,7 +239,7 @@ record DeploymentStatus(
                         node.address().toString(),
                         null,
                         false,
-                        hidden.explanation(),
+                        hidden.explanation().toString(),
                         null,
                         null,
                         null,

@@ -44,24 +44,14 @@ public record Electorate(int answering, int silent, int known) {
     }
 
     /** A phrase for messages, such as "only 1 of 3 sentinels is reachable". */
-    public String count() {
-        return countMessage().toString();
-    }
-
-    /** The translatable form of {@link #count}. */
-    public Message countMessage() {
+    public Message count() {
         return hasMajority()
                 ? Message.of("topology.sentinels.count", answering, known)
                 : Message.of("topology.sentinels.count-minority", answering, known);
     }
 
     /** Advice on the missing sentinels, as sentences without a final full stop. */
-    public String cure() {
-        return cureMessage().toString();
-    }
-
-    /** The translatable form of {@link #cure}. */
-    public Message cureMessage() {
+    public Message cure() {
         Message advice = replaced() == 0
                 ? Message.of("topology.sentinels.restart")
                 : Message.of("topology.sentinels.stale-ids", replaced());

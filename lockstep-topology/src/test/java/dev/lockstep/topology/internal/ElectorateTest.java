@@ -41,8 +41,8 @@ class ElectorateTest {
     void identities_that_nobody_can_bring_back_are_forgotten_by_a_reset_of_one_sentinel_after_the_other() {
         Electorate few = electorate(sentinel(1, true, 7), sentinel(2, true, 7), sentinel(3, true, 2));
         assertThat(few.hasMajority()).isFalse();
-        assertThat(few.count()).isEqualTo("only 3 of 8 sentinels are reachable");
-        assertThat(few.cure()).startsWith("5 sentinel IDs are stale").contains("30 s apart");
+        assertThat(few.count()).hasToString("only 3 of 8 sentinels are reachable");
+        assertThat(few.cure().toString()).startsWith("5 sentinel IDs are stale").contains("30 s apart");
 
         Deployment deployment = Deployment.builder(Deployment.Mode.SENTINEL)
                 .seed("s", 1)
@@ -60,14 +60,15 @@ class ElectorateTest {
     void one_of_them_is_told_of_before_it_is_too_late() {
         Electorate one = electorate(sentinel(1, true, 3), sentinel(2, true, 3), sentinel(3, true, 2));
         assertThat(one.hasMajority()).isTrue();
-        assertThat(one.count()).isEqualTo("3 of 4 sentinels are reachable");
-        assertThat(one.cure()).startsWith("1 sentinel ID is stale");
+        assertThat(one.count()).hasToString("3 of 4 sentinels are reachable");
+        assertThat(one.cure().toString()).startsWith("1 sentinel ID is stale");
     }
 
     @Test
     void those_that_are_down_may_come_back() {
         Electorate down = electorate(sentinel(1, true, 2), sentinel(2, false, 2), sentinel(3, false, 2));
-        assertThat(down.count()).isEqualTo("only 1 of 3 sentinels is reachable");
-        assertThat(down.cure()).startsWith("Restart the unreachable sentinels. If they were removed permanently");
+        assertThat(down.count()).hasToString("only 1 of 3 sentinels is reachable");
+        assertThat(down.cure().toString())
+                .startsWith("Restart the unreachable sentinels. If they were removed permanently");
     }
 }

@@ -79,8 +79,8 @@ final class ExclusiveCall implements ExclusiveWriter.Outgoing {
     }
 
     /**
-     * Writes the call. A transaction must run whole or not at all, but the server cannot know of a command that never reached it. So DISCARD
-     * replaces the EXEC of an incomplete transaction.
+     * Writes the call. A transaction must run whole or not at all, but the server cannot know of a command that never reached it. So
+     * DISCARD replaces the EXEC of an incomplete transaction.
      */
     @Override
     public void send(ExclusiveLink link, Consumer<RedisCommand<?, ?, ?>> batch) {

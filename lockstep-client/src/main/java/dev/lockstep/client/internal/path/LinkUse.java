@@ -8,8 +8,8 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the borrower of an exclusive link has left on it, and what the link still waits for. Together they decide whether the link can return
- * to the pool. Thread-safe: the caller, the event loop and the timer all use it.
+ * What the borrower of an exclusive link has left on it, and what the link still waits for. Together they decide whether the link can
+ * return to the pool. Thread-safe: the caller, the event loop and the timer all use it.
  */
 final class LinkUse {
 

@@ -40,14 +40,8 @@ public final class Trials implements AutoCloseable {
      *
      * @param node the server that it changes
      * @param line for a shell, unless the kind is {@link Kind#BY_HAND}
-     * @param lineMessage the translatable form of {@code line}
      */
-    public record Fix(NodeAddress node, Kind kind, String line, Message lineMessage) {
-
-        /** A step whose line is the same in all languages. */
-        public Fix(NodeAddress node, Kind kind, String line) {
-            this(node, kind, line, Message.verbatim(line));
-        }
+    public record Fix(NodeAddress node, Kind kind, Message line) {
 
         /** What the step changes, and so how the change is kept over a restart. */
         public enum Kind {

@@ -95,7 +95,7 @@ public record ReplicationLoginDecision(
     }
 
     List<String> fixCommands() {
-        return fixes.stream().map(Fix::line).toList();
+        return fixes.stream().map(fix -> fix.line().toString()).toList();
     }
 
     /** The steps after which all servers accept the same logins, and each node has one of them. */
@@ -125,18 +125,18 @@ public record ReplicationLoginDecision(
                     .forEach(successorsLackingUsers::add);
         }
         List<Fix> fixes = new ArrayList<>();
-        successorsLackingUsers.forEach(
-                successor -> fixes.add(new Fix(successor, Kind.USERS, AclCommands.copyUsers(cli, primary, successor))));
+        successorsLackingUsers.forEach(successor -> fixes.add(
+                new Fix(successor, Kind.USERS, Message.verbatim(AclCommands.copyUsers(cli, primary, successor)))));
         for (NodeAddress node : nodesWithBadLogin) {
             if (validLogin == null) {
                 Message instruction = Message.of("topology.login.no-valid-password", primary, node);
-                fixes.add(new Fix(node, Kind.BY_HAND, instruction.toString(), instruction));
+                fixes.add(new Fix(node, Kind.BY_HAND, instruction));
                 continue;
             }
             ReplicationLogin currentLogin = Objects.requireNonNull(logins.get(node));
             if (!Objects.equals(currentLogin.user(), validLogin.user())) {
                 String user = RedisCli.quoted(validLogin.user() == null ? "" : validLogin.user());
-                fixes.add(new Fix(node, Kind.SETTING, cli.at(node, "CONFIG SET masteruser " + user)));
+                fixes.add(new Fix(node, Kind.SETTING, Message.verbatim(cli.at(node, "CONFIG SET masteruser " + user))));
             }
             // Clear the password if the valid login has none; otherwise copy it from where that login was found.
             String passwordCommand = validLogin.password() == null
@@ -144,7 +144,7 @@ public record ReplicationLoginDecision(
                     : nodeWithValidLogin == null
                             ? cli.copySetting(primary, "requirepass", node, "masterauth")
                             : cli.copySetting(nodeWithValidLogin, "masterauth", node, "masterauth");
-            fixes.add(new Fix(node, Kind.SETTING, passwordCommand));
+            fixes.add(new Fix(node, Kind.SETTING, Message.verbatim(passwordCommand)));
         }
         return fixes;
     }

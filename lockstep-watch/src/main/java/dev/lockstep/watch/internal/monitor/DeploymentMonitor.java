@@ -365,12 +365,7 @@ public final class DeploymentMonitor {
         if (hidden.isPresent()) {
             HiddenReplica replica = hidden.get();
             return new NodeState(
-                    address,
-                    state,
-                    since,
-                    replica.lagBytes(),
-                    lagMillis(replica, primary),
-                    replica.explanationMessage());
+                    address, state, since, replica.lagBytes(), lagMillis(replica, primary), replica.explanation());
         }
         if (primary == null
                 || node.equals(primary)

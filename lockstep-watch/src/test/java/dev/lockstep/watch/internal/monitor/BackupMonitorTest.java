@@ -24,7 +24,7 @@ class BackupMonitorTest {
         Instant latest = Instant.now().minusSeconds(seconds);
         return BackupReport.of(
                 FOLDER.toString(),
-                new BackupReport.Content("redis://shop", latest, latest, 1234, 0, List.of(), List.of()),
+                new BackupReport.Content("redis://shop", latest, latest, 1234, 0, List.of()),
                 Duration.ofHours(1),
                 Instant.now());
     }
