@@ -92,7 +92,7 @@ public final class DeadlineSweeper {
 
     /** Adds a chain of calls, each of which links to the one before. */
     private void add(Call first, Call last) {
-        int stripe = (int) Thread.currentThread().getId() & (STRIPES - 1);
+        int stripe = (int) Thread.currentThread().threadId() & (STRIPES - 1);
         Call head;
         do {
             head = stackHeads.get(stripe);

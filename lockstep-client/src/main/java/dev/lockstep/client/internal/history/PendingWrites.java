@@ -46,7 +46,7 @@ public final class PendingWrites {
 
     /** The buckets of a thread are adjacent. The index {@code KeyBuckets.COUNT} stands for all keys. */
     private static long keyOf(Thread thread, int index) {
-        return thread.getId() * (KeyBuckets.COUNT + 1) + index;
+        return thread.threadId() * (KeyBuckets.COUNT + 1) + index;
     }
 
     /** Whether the thread has an unanswered write that may change one of the keys. */

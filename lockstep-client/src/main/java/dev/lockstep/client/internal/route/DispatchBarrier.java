@@ -16,7 +16,7 @@ final class DispatchBarrier {
 
     /** Returns the stripe to pass to {@link #leave}. */
     int enter() {
-        int stripe = ((int) Thread.currentThread().getId() & (STRIPES - 1)) * STRIPE_PADDING;
+        int stripe = ((int) Thread.currentThread().threadId() & (STRIPES - 1)) * STRIPE_PADDING;
         activeCounts.getAndIncrement(stripe);
         return stripe;
     }

@@ -73,7 +73,7 @@ public final class SwitchoverContext implements AutoCloseable {
             Consumer<String> warnings) {
         SwitchoverContext context = new SwitchoverContext(watcher, connections, clock, options, progress, warnings);
         CompletableFuture<Switchover> result = new CompletableFuture<>();
-        Thread thread = Thread.ofPlatform().name("lockstep-switchover").start(() -> context.complete(result, target));
+        Thread.ofPlatform().name("lockstep-switchover").start(() -> context.complete(result, target));
         boolean interrupted = false;
         while (true) {
             try {
