@@ -44,7 +44,7 @@ record HelpGroup(String heading, List<String> names) {
                 List.of(group(COMMON, "--watch --json --fail-on"), group("Backup checks", "--backup --backup-age"));
             case "doctor" ->
                 List.of(
-                        group(COMMON, "--explain --fix-script --format --json --fail-on --accept"),
+                        group(COMMON, "--explain --fix-script --json --fail-on --accept"),
                         group("Backup checks", "--backup --backup-age"));
             case "watch" ->
                 List.of(
@@ -114,7 +114,7 @@ record HelpGroup(String heading, List<String> names) {
                         group("Sync workload", "--source --target --keys --without-psync --members"),
                         group(
                                 "Database workload",
-                                "--database-faults --database-bin --database-driver --pgpool-bin --older-release",
+                                "--database-faults --database-bin --database-driver --pgpool-bin",
                                 "--no-controls --follow"),
                         group("Repeated runs", "--campaign --out"));
             default -> List.of();

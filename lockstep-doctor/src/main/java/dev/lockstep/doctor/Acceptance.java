@@ -9,7 +9,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The user's suppression of a known {@link Finding}, as given with {@code --accept}. The finding stays visible, but raises
+ * The user's suppression of a known {@link Finding}, as given with {@code --accept}. The finding stays visible, but raises
  * no alarm and fails no check.
  *
  * @param name the monitored deployment, copy or backup; null for all
@@ -26,7 +26,7 @@ public record Acceptance(
     /** The name of a deployment to which the user has given none: that of its Sentinel group, or else its first address. */
     public static String nameOf(Deployment deployment) {
         return Objects.requireNonNullElseGet(
-                deployment.primaryName(), () -> deployment.seeds().get(0).toString());
+                deployment.primaryName(), () -> deployment.seeds().getFirst().toString());
     }
 
     /** Throws an {@link IllegalArgumentException} if {@link #name} is set, but is not among these names. */

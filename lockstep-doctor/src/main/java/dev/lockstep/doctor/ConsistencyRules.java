@@ -27,11 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Health check rules on whether the servers match in their keys, and in what is not replicated (users, modules, settings), so that a
- * failover changes nothing for applications.
- *
- * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
- * printed; risky ("opt-in") commands are printed commented out, after a caveat. A "persist step" tells the user how to make a change
- * survive a restart.
+ * failover changes nothing for applications. A "persist step" tells the user how to make a change survive a restart.
  */
 final class ConsistencyRules {
 
@@ -72,8 +68,8 @@ final class ConsistencyRules {
     }
 
     private static Message describeRefusals(ShardServers shard, Server successor, Trials.Logins logins) {
-        Message refusals = Message.join(
-                Separator.SEMICOLON, logins.refusalMessages().getOrDefault(successor.address(), List.of()));
+        Message refusals =
+                Message.join(Separator.SEMICOLON, logins.refusals().getOrDefault(successor.address(), List.of()));
         return successor.equals(shard.primary())
                 ? Message.of("doctor.passwords-differ", successor.where(), refusals)
                 : Message.of("doctor.passwords-differ.if-promoted", successor.where(), refusals);
@@ -95,9 +91,11 @@ final class ConsistencyRules {
                     .filter(server -> server.address().equals(fix.node()))
                     .forEach(server -> fixText.add(
                             switch (fix.kind()) {
-                                case USERS -> server.withUserPersistStep(fix.line(), withQuotes);
-                                case SETTING -> server.withPersistStep(fix.line(), PersistSteps.CREDENTIALS);
-                                case BY_HAND -> FixText.of(fix.lineMessage());
+                                case USERS ->
+                                    server.withUserPersistStep(fix.line().toString(), withQuotes);
+                                case SETTING ->
+                                    server.withPersistStep(fix.line().toString(), PersistSteps.CREDENTIALS);
+                                case BY_HAND -> FixText.of(fix.line());
                             }));
         }
         // A failing login may be all that keeps a server from syncing: a replica whose primary restarted empty, or a

@@ -16,12 +16,7 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Health check rules on whether a replica can safely take over.
- *
- * <p>Each rule reads the collected server replies, and reports findings as (location, observation, impact, fix). Commands in a fix are only
- * printed; risky ("opt-in") commands are printed commented out, after a caveat.
- */
+/** Health check rules on whether a replica can safely take over. */
 final class FailoverRules {
 
     /**
@@ -161,7 +156,7 @@ final class FailoverRules {
                                     ? replica.settings().is("cluster-replica-no-failover", "yes")
                                     : replica.settings().is("replica-priority", "0"));
             if (nonePromotable) {
-                Server first = shard.replicas().get(0);
+                Server first = shard.replicas().getFirst();
                 String setting = cluster ? "cluster-replica-no-failover" : "replica-priority";
                 String value = cluster ? "no" : "100";
                 reporter.error(
@@ -256,7 +251,7 @@ final class FailoverRules {
             if (hosts.size() == 1 && shard.all().count() > 1) {
                 reporter.warn(
                         shard.where(),
-                        Message.of("doctor.one-host", shard.where().label(), hosts.get(0)),
+                        Message.of("doctor.one-host", shard.where().label(), hosts.getFirst()),
                         Message.of("doctor.one-host.risk"),
                         Message.of("doctor.one-host.fix"));
             }

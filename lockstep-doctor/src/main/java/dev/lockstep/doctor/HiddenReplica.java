@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> A replica behind a standalone endpoint, such as a managed service, that its primary lists under an internal address
+ * A replica behind a standalone endpoint, such as a managed service, that its primary lists under an internal address
  * which this process cannot reach. Clients need not reach it, so that is not a fault. In a Sentinel group or a cluster it would be: clients
  * must reach the server once it is promoted.
  *
@@ -56,12 +56,7 @@ public record HiddenReplica(
     }
 
     /** Why it does not answer, for people. Unlike {@link Node#problem}, this advises no setting of a server. */
-    public String explanation() {
-        return explanationMessage().toString();
-    }
-
-    /** As {@link #explanation}, for translation. */
-    public Message explanationMessage() {
+    public Message explanation() {
         return listed == null ? Message.of("doctor.hidden.unlisted") : Message.of("doctor.hidden.in-sync");
     }
 }

@@ -13,8 +13,7 @@ import java.util.function.LongFunction;
 import java.util.stream.Collectors;
 
 /**
- * <b>Internal:</b> A series of drills (fault-injection tests) with consecutive seeds. Their reports and a summary are written to one
- * folder.
+ * A series of drills with consecutive seeds. Their reports and a summary are written to one folder.
  *
  * <p>The folder keeps the results, so a restarted campaign continues where it stopped. A drill that cannot run to its end counts as
  * UNKNOWN, and the others still run. Not thread-safe.
@@ -65,7 +64,7 @@ public final class Campaign {
                 settings,
                 count,
                 folder,
-                seedSettings -> new Drill(seedSettings).listener(listener).run());
+                seedSettings -> Drill.of(seedSettings).listener(listener).run());
     }
 
     Campaign(DrillSettings settings, int count, Path folder, Runner runner) {
@@ -109,8 +108,7 @@ public final class Campaign {
 
     private static PlannedDrill plan(DatabaseDrillSettings settings, DrillListener listener) {
         return new PlannedDrill(settings.command(), () -> {
-            DatabaseResult result =
-                    new DatabaseDrill(settings).listener(listener).run();
+            DatabaseResult result = Drill.of(settings).listener(listener).run();
             String faults = faultIds(result.faults());
             return new DrillOutcome(
                     result.verdict(), result.headline(), result.controls(), faults, DatabaseReport.html(result));
@@ -119,7 +117,7 @@ public final class Campaign {
 
     private static PlannedDrill plan(CopyDrillSettings settings, DrillListener listener) {
         return new PlannedDrill(settings.command(), () -> {
-            CopyResult result = new CopyDrill(settings).listener(listener).run();
+            CopyResult result = Drill.of(settings).listener(listener).run();
             return new DrillOutcome(
                     result.verdict(), result.headline(), "", result.faultsInShort(), CopyReport.html(result));
         });

@@ -16,8 +16,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * <b>Internal:</b> The result of one copy drill, the fault-injection test of {@code sync}. {@link CopyReport} renders it. A <em>copier</em>
- * is a process that copies, and a <em>judge</em> is one of the independent checks of the copy.
+ * The result of one copy drill. {@link CopyReport} renders it.
  *
  * @param source the topology of the source
  * @param target the topology of the target
@@ -139,37 +138,6 @@ public record CopyResult(
         findings = List.copyOf(findings);
     }
 
-    /** Creates the result of a drill without added latency and without a cut-over. */
-    public CopyResult(
-            CopyDrillSettings settings,
-            CopyDrillSettings.Kind source,
-            CopyDrillSettings.Kind target,
-            long lengthNanos,
-            List<String> servers,
-            List<Struck> struck,
-            List<Kill> kills,
-            List<String> restarts,
-            List<Sample> samples,
-            Figures figures,
-            List<Judged> findings,
-            Verdict verdict) {
-        this(
-                settings,
-                source,
-                target,
-                lengthNanos,
-                servers,
-                struck,
-                kills,
-                restarts,
-                samples,
-                figures,
-                findings,
-                verdict,
-                new Distances(Duration.ZERO, Duration.ZERO),
-                null);
-    }
-
     /** How many copiers were killed while a snapshot was being copied. */
     public long killsInFullCopy() {
         return kills.stream()
@@ -212,7 +180,7 @@ public record CopyResult(
     }
 
     private String firstReason() {
-        return verdict.reasons().isEmpty() ? "" : verdict.reasons().get(0).replaceAll("\\s+", " ");
+        return verdict.reasons().isEmpty() ? "" : verdict.reasons().getFirst().replaceAll("\\s+", " ");
     }
 
     /** A comma-separated list of the faults, each with the phase in which it was injected, such as {@code kill-source@live}. */
@@ -244,7 +212,7 @@ public record CopyResult(
     public String text() {
         StringBuilder text = new StringBuilder(verdict.kind() + "  " + headline() + "\n");
         if (settings.changes() != null && !servers.isEmpty()) {
-            text.append("  ").append(servers.get(0)).append('\n');
+            text.append("  ").append(servers.getFirst()).append('\n');
         }
         text.append("  simulated network latency: ").append(describe(distances)).append('\n');
         struck.forEach(injected -> text.append(String.format(

@@ -3,7 +3,7 @@ package dev.lockstep.drill;
 import java.util.List;
 
 /**
- * <b>Internal:</b> The result of one client drill (a fault-injection test). {@link VerdictTable} and {@link Report} render it.
+ * The result of one client drill. {@link VerdictTable} and {@link Report} render it.
  *
  * @param lengthNanos the time from the first call to the last
  * @param failovers how often another node became primary
@@ -28,6 +28,6 @@ public record DrillResult(
 
     /** The verdict on the client under test. */
     public Verdict verdict() {
-        return clients.get(0).verdict();
+        return clients.getFirst().verdict();
     }
 }

@@ -11,10 +11,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/**
- * <b>Internal:</b> Renders the result of a client drill (a fault-injection test) as a self-contained HTML page with light and dark themes.
- * In the page's wording, a <em>promise</em> is a consistency guarantee, and a <em>control</em> is a client that runs only for comparison.
- */
+/** Renders the result of a client drill as a self-contained HTML page with light and dark themes. */
 public final class Report {
 
     private static final String VERDICT_EXPLANATION =
@@ -73,7 +70,8 @@ public final class Report {
     private static String describeSetup(DrillResult result) {
         DrillSettings.Load load = result.settings().load();
         DrillEndpoint endpoint = result.settings().endpoint();
-        return result.servers().get(0) + " · " + result.settings().topology().id()
+        return result.servers().getFirst() + " · "
+                + result.settings().topology().id()
                 + (endpoint == null ? "" : ", simulating " + endpoint.id()) + " · "
                 + (result.settings().isStory() ? "fixed schedule" : "random schedule")
                 + ", seed " + result.settings().seed() + " · " + Formats.seconds(result.lengthNanos()) + " of load · "

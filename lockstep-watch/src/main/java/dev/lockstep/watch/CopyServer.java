@@ -9,7 +9,7 @@ import java.util.Map;
 import java.util.function.Supplier;
 
 /**
- * <b>Internal:</b> The HTTP server of a running {@code lockstep sync}. It serves the state for {@code lockstep watch}, Prometheus metrics,
+ * The HTTP server of a running {@code lockstep sync}. It serves the state for {@code lockstep watch}, Prometheus metrics,
  * and liveness and readiness probes.
  */
 public final class CopyServer implements AutoCloseable {
@@ -26,10 +26,10 @@ public final class CopyServer implements AutoCloseable {
         server = new WebServer(
                 access.policy,
                 Map.ofEntries(
-                        Map.entry(CopyMonitor.PATH, query -> HttpReply.json(state.get())),
-                        Map.entry("/metrics", query -> HttpReply.metrics(meters)),
-                        Map.entry("/healthz", query -> HttpReply.text(200, "ok")),
-                        Map.entry("/readyz", query -> readiness(state.get()))));
+                        Map.entry(CopyMonitor.PATH, _ -> HttpReply.json(state.get())),
+                        Map.entry("/metrics", _ -> HttpReply.metrics(meters)),
+                        Map.entry("/healthz", _ -> HttpReply.text(200, "ok")),
+                        Map.entry("/readyz", _ -> readiness(state.get()))));
     }
 
     private static HttpReply readiness(CopyState state) {

@@ -52,9 +52,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * <b>Internal:</b> The monitoring service behind {@code lockstep watch}. It monitors Redis deployments, copies (running {@code lockstep
- * sync} jobs) and backups, serves their state over HTTP, and raises alarms for findings (detected problems, also called issues). The
- * "doctor" runs the health checks of {@code lockstep doctor}.
+ * The monitoring service behind {@code lockstep watch}. It monitors Redis deployments, copies and backups, serves their state over HTTP,
+ * and raises alarms for findings. The "doctor" runs the health checks of {@code lockstep doctor}.
  *
  * <p>One thread owns the state. It updates it every second and on each topology change, and never blocks on a server or a disk.
  */
@@ -191,7 +190,7 @@ public final class Watch implements AutoCloseable {
                 () -> loop.execute(loggingFailures(this::publishSoon)));
         deployments.put(monitor, doctor);
         endpoints.addHistory(name, monitor.history);
-        monitor.observation.watcher().addListener((before, after) -> {
+        monitor.observation.watcher().addListener((_, after) -> {
             long nowMillis = clock.millis();
             loop.execute(loggingFailures(() -> onTopologyChanged(monitor, doctor, after, nowMillis)));
         });

@@ -17,10 +17,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/**
- * The options of {@code lockstep drill} (a fault-injection test), and their conversion to settings. An option that is not given keeps the
- * settings' default.
- */
+/** The options of {@code lockstep drill}, and their conversion to settings. An option that is not given keeps the settings' default. */
 final class DrillOptions {
 
     private static final String POSTGRESQL_RESOURCE = "/postgres-linux-x86_64.txz";
@@ -197,14 +194,6 @@ final class DrillOptions {
     private @Nullable Path pgpoolBin;
 
     @Option(
-            names = "--older-release",
-            paramLabel = "JAR",
-            description = "With --workload database, simulate a rolling upgrade: half of the application processes run"
-                    + " this older lockstep.jar, which also creates the database tables.",
-            order = 16)
-    private @Nullable Path olderRelease;
-
-    @Option(
             names = "--no-controls",
             description =
                     "With --workload database, reduce the load by skipping the conventional caches that normally run"
@@ -264,7 +253,6 @@ final class DrillOptions {
                 requireFile("--database-bin", databaseBin),
                 requireFile("--database-driver", databaseDriver),
                 requireFile("--pgpool-bin", pgpoolBin),
-                requireFile("--older-release", olderRelease),
                 !noControls,
                 follow);
     }
@@ -282,7 +270,6 @@ final class DrillOptions {
         rejectIfSet("--database-bin", databaseBin, advice);
         rejectIfSet("--database-driver", databaseDriver, advice);
         rejectIfSet("--pgpool-bin", pgpoolBin, advice);
-        rejectIfSet("--older-release", olderRelease, advice);
         rejectIfSet("--no-controls", noControls ? true : null, advice);
         rejectIfSet("--follow", follow ? true : null, advice);
     }

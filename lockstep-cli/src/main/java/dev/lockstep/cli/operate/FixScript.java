@@ -9,8 +9,8 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * Formats the fixes of {@code lockstep doctor} as a shell script. It runs the same commands as a pasted report. An interactive zsh has no
- * comments, so the script's safety does not rest on them: prose is quoted where needed, and risky commands are inside {@code if false}.
+ * Formats the fixes of {@code lockstep doctor} as a shell script. An interactive zsh has no comments, so the script's safety does not
+ * rest on them: prose is quoted where needed, and risky commands are inside {@code if false}.
  */
 final class FixScript {
 
@@ -53,7 +53,7 @@ final class FixScript {
 
     /** Consecutive commands share a block, since they make sense only together. */
     private static void disabled(String command, List<String> lines) {
-        if (lines.get(lines.size() - 1).equals("fi")) {
+        if (lines.getLast().equals("fi")) {
             lines.add(lines.size() - 1, "  " + command);
         } else {
             lines.addAll(List.of("if false; then", "  " + command, "fi"));

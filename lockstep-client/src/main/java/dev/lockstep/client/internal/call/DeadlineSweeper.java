@@ -10,7 +10,7 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Times out pending calls (application commands) at their deadline, wherever they are queued.
+ * Times out pending calls at their deadline, wherever they are queued.
  *
  * <p>Any thread may add calls, and one timer thread sweeps. A sweep every few milliseconds costs less than a timer for each call, since
  * most calls complete before a sweep sees them. The sweeps stop while no call is pending.
@@ -86,13 +86,13 @@ public final class DeadlineSweeper {
             calls.get(i).previousInStack = calls.get(i - 1);
         }
         if (!calls.isEmpty()) {
-            add(calls.get(0), calls.get(calls.size() - 1));
+            add(calls.getFirst(), calls.getLast());
         }
     }
 
     /** Adds a chain of calls, each of which links to the one before. */
     private void add(Call first, Call last) {
-        int stripe = (int) Thread.currentThread().getId() & (STRIPES - 1);
+        int stripe = (int) Thread.currentThread().threadId() & (STRIPES - 1);
         Call head;
         do {
             head = stackHeads.get(stripe);

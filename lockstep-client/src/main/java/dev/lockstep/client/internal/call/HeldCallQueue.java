@@ -9,8 +9,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A queue of calls (application commands) that wait for a primary or a slot owner, limited in number and bytes. Once it is released, new
- * calls pass straight through it.
+ * A queue of calls that wait for a primary or a slot owner, limited in number and bytes. Once it is released, new calls pass straight
+ * through it.
  *
  * <p>Any thread may {@link #submit}, which takes no lock. The other methods are guarded by the owner's lock.
  */
@@ -43,7 +43,7 @@ public final class HeldCallQueue {
     private final Predicate<Call> bypass;
 
     public HeldCallQueue(HeldCallLimits limits) {
-        this(limits, call -> false);
+        this(limits, _ -> false);
     }
 
     /** @param bypass sees each new call in order, under the owner's lock, and returns true if it has sent it ahead of the queue */
@@ -146,7 +146,7 @@ public final class HeldCallQueue {
     }
 
     public List<Call> removeAll() {
-        return remove(call -> true);
+        return remove(_ -> true);
     }
 
     private void onAdded(Call call) {

@@ -19,8 +19,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection to one server process, from its handshake until it is lost; it never reconnects. It batches attempts (single transmissions
- * of a command), detects an unresponsive server, and passes replies to its {@link Handler}.
+ * One connection to one server process, from its handshake until it is lost; it never reconnects. It batches attempts, detects an
+ * unresponsive server, and passes replies to its {@link Handler}.
  *
  * <p>Any thread may {@link #send}. Everything else happens on the connection's event loop.
  */
@@ -140,7 +140,7 @@ public final class NodeLink implements Call.QueuingLink {
 
     /** Queues the calls of one caller together; false if the link has taken none of them. */
     public boolean sendAll(List<Call> calls) {
-        if (dead || calls.get(0).blocksEventLoopOf(connection)) {
+        if (dead || calls.getFirst().blocksEventLoopOf(connection)) {
             return false;
         }
         List<Attempt> attempts = new ArrayList<>(calls.size());
@@ -364,7 +364,7 @@ public final class NodeLink implements Call.QueuingLink {
 
     /** Gives up the attempts that are written and unanswered, and returns them, oldest first. */
     public List<Attempt> abandonAll() {
-        return abandon(attempt -> true);
+        return abandon(_ -> true);
     }
 
     /** As {@link #abandonAll}, for the attempts that match. */

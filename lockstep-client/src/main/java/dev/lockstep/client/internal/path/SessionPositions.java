@@ -26,12 +26,8 @@ import org.jspecify.annotations.Nullable;
  * Exports and imports session tokens. A token lets a session continue in another request or process without reading older data from a
  * replica.
  *
- * <p>A session has a read floor for each shard: the lowest replication position (replication ID and offset) that it may read
- * from. A token holds these floors as a map from shard label to position. Neither export nor import contacts a cluster shard that the
- * session does not use.
- *
- * <p>A mark is a placeholder for a position, which the primary's next INFO resolves. A lineage is a primary's replication ID with its
- * ancestors. A rollback means that a failover has lost data that the session had seen.
+ * <p>A session has a read floor for each shard. A token holds these floors as a map from shard label to position. Neither export nor import
+ * contacts a cluster shard that the session does not use.
  *
  * @param slotVersion the version of the slot assignment when the session began
  */
@@ -43,8 +39,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
      * primary's current position. Whatever its label, a position that a failover has lost is reported as a rollback.
      *
      * The special entry OTHERS_UNSEEN avoids that wait. It says that no slot has moved, and that the session has not used the unlisted
-     * shards. Its position is offset 0 of an unused shard, because earlier releases treat it as an unmatched label and would report any
-     * other position as a rollback. */
+     * shards. Its position is offset 0 of an unused shard, which no failover can have lost. */
 
     /**
      * What the session has seen, by the labels of the shards. Waits for positions that a primary has not reported yet.
@@ -149,7 +144,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
         CompletableFuture<?> threadLimitRejection = core.registerWaitingThread(0, shard, core.policy);
         CompletableFuture<Void> resolved = new CompletableFuture<>();
         mark.whenResolved(() -> resolved.complete(null));
-        threadLimitRejection.whenComplete((never, rejection) -> resolved.complete(null));
+        threadLimitRejection.whenComplete((_, _) -> resolved.complete(null));
         // Makes the connection send INFO without delay, which resolves the mark.
         shard.primary.trackPositionEagerly();
         core.environment.scheduler().await(resolved, timeout.toNanos());
@@ -257,7 +252,7 @@ public record SessionPositions(ClientCore core, SessionFloors floors, int slotVe
             floors.forShard(rollbackShard.history).reportRollback();
         } else {
             boolean known = shards.stream().anyMatch(shard -> shard.history.knowsHistoryOf(position));
-            floors.forShard(shards.get(0).history).reportRollbackOfUnknownShard(position, known);
+            floors.forShard(shards.getFirst().history).reportRollbackOfUnknownShard(position, known);
         }
     }
 }

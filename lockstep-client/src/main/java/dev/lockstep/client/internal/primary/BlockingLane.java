@@ -25,8 +25,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs blocking commands, such as BLPOP, on a shard's primary. Each gets a pooled link (connection) to itself, so it delays no other call.
- * A link whose call ends without a reply is fenced: killed on the server, so that the command cannot run late. Thread-safe.
+ * Runs blocking commands, such as BLPOP, on a shard's primary. Each gets a pooled link to itself, so it delays no other call. A link whose
+ * call ends without a reply is fenced: killed on the server, so that the command cannot run late. Thread-safe.
  */
 public final class BlockingLane implements CallDestination {
 
@@ -218,7 +218,7 @@ public final class BlockingLane implements CallDestination {
         public void beforeWrite(List<Attempt> batch, NodeLink link, long nowNanos) {
             if (batch.isEmpty()) {
                 release(link); // the call has ended before it was written
-            } else if (batch.get(0).call != null) {
+            } else if (batch.getFirst().call != null) {
                 batch.add(0, new Attempt(delivery.newPing(nowNanos), link, pong -> delivery.onReply(pong.error())));
             }
         }

@@ -14,8 +14,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds out whether the unanswered writes of a lost link (connection) were paused, and so have not run. One instance per link, confined
- * to its event loop.
+ * Finds out whether the unanswered writes of a lost link were paused, and so have not run. One instance per link, confined to its event
+ * loop.
  */
 final class PausedWriteCheck {
     /* In Valkey's coordinated failover, the primary pauses writes and hands over to a replica. A sentinel then kills its clients, so
@@ -63,7 +63,7 @@ final class PausedWriteCheck {
             return;
         }
         CompletableFuture<Boolean> paused = new CompletableFuture<>();
-        shard.opener.connect(link.address).whenComplete((handshake, failure) -> {
+        shard.opener.connect(link.address).whenComplete((handshake, _) -> {
             if (handshake != null) {
                 handshake.connection().drop();
             }
@@ -78,7 +78,7 @@ final class PausedWriteCheck {
         return !silentAsPrimary
                 && link.wasClosedByServer()
                 && unanswered.stream().anyMatch(LossOutcome::failsIfLost)
-                && (link.lastReadAtNanos() - unanswered.get(0).sentAtNanos <= 0
+                && (link.lastReadAtNanos() - unanswered.getFirst().sentAtNanos <= 0
                         || shard.scheduler.nowNanos() - link.lastReadAtNanos() >= MIN_QUIET_NANOS);
     }
 

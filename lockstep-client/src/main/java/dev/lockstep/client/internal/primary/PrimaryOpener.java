@@ -24,8 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Opens the shared link (connection) to a shard's primary. It verifies the server against the topology, fences (kills) earlier connections
- * with unanswered writes, fetches the former primary's final replication position, and announces the new primary. Thread-safe.
+ * Opens the shared link to a shard's primary. It verifies the server against the topology, fences (kills) earlier connections with
+ * unanswered writes, fetches the former primary's final replication position, and announces the new primary. Thread-safe.
  */
 final class PrimaryOpener {
 
@@ -178,7 +178,7 @@ final class PrimaryOpener {
                     }
                     return newLink;
                 })
-                .whenComplete((same, failure) -> {
+                .whenComplete((_, failure) -> {
                     if (failure != null) {
                         newLink.close();
                     }
@@ -195,7 +195,7 @@ final class PrimaryOpener {
             return CompletableFuture.completedFuture(newLink);
         }
         CompletableFuture<NodeLink> done = new CompletableFuture<>();
-        shard.opener.connect(formerPrimary).whenComplete((handshake, failure) -> {
+        shard.opener.connect(formerPrimary).whenComplete((handshake, _) -> {
             if (handshake != null) {
                 handshake.connection().drop();
                 lastPrimary.recordFinalPosition(handshake.reachedServer(), done::isDone);

@@ -49,7 +49,7 @@ public final class RoutingTable {
 
     /** See {@link RouteContext#whenResubscribed}. */
     public volatile Function<ShardRoute, CompletableFuture<?>> whenResubscribed =
-            shard -> CompletableFuture.completedFuture(null);
+            _ -> CompletableFuture.completedFuture(null);
 
     final Environment environment;
     final FailoverCheck failover;
@@ -201,7 +201,7 @@ public final class RoutingTable {
         router.onExclusiveRedirect(slot, redirect, from);
     }
 
-    /** Registers a near (in-process) cache, and opens each shard's {@code CLIENT TRACKING} connection if necessary. */
+    /** Registers a near cache, and opens each shard's {@code CLIENT TRACKING} connection if necessary. */
     public void addNearCache(NearCacheRegistry.Listener listener) {
         nearCaches.add(listener);
         updateTrackingLinks();

@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * Checks, in the calls that a drill (a fault-injection test) has recorded, that INCR and RPUSH take effect at most once.
+ * Checks, in the calls that a drill has recorded, that INCR and RPUSH take effect at most once.
  *
  * <p>Each list element is pushed once, so a duplicate in the final list is a violation.
  *
@@ -29,7 +29,7 @@ final class AppliedTwiceChecker implements Checker {
         for (RecordedCall call : history.calls()) {
             if (call.op() == Op.INCREMENT) {
                 checkedCount += call.ok() ? 1 : 0;
-                counters.computeIfAbsent(call.key(), key -> new CounterState())
+                counters.computeIfAbsent(call.key(), _ -> new CounterState())
                         .onIncrement(call, history.key(call), violations);
             }
         }

@@ -13,9 +13,9 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps each fault's time window in a drill (a fault-injection test) open until enough calls have run in it for a conclusive verdict, both
- * in total and on the affected shard. A fixed duration would be too short on a slow machine. A total alone would not suffice, because a
- * shard gets few calls once most of its keys have moved away.
+ * Keeps each fault's time window in a drill open until enough calls have run in it for a conclusive verdict, both in total and on the
+ * affected shard. A fixed duration would be too short on a slow machine. A total alone would not suffice, because a shard gets few calls
+ * once most of its keys have moved away.
  */
 final class CallQuota implements FaultObserver {
 
@@ -50,7 +50,7 @@ final class CallQuota implements FaultObserver {
     @Override
     public boolean needsMoreCalls(FaultWindow window) {
         Progress progress =
-                progressByFault.computeIfAbsent(new FaultId(window.kind(), window.fromNanos()), id -> new Progress());
+                progressByFault.computeIfAbsent(new FaultId(window.kind(), window.fromNanos()), _ -> new Progress());
         if (progress.missingCalls == 0) {
             return false;
         }

@@ -16,11 +16,10 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /**
- * Builds the result table of a client drill (a fault-injection test), with one column per client, and the notes below it. There is one row
- * for each {@code Anomaly} (kind of consistency violation), followed by statistics.
+ * Builds the result table of a client drill, with one column per client, and the notes below it. There is one row for each {@code Anomaly},
+ * followed by statistics.
  *
  * <p>In a result, {@code judged()} counts the items checked, and {@code notJudged()} lists the guarantees that the client does not support.
- * A <em>rollback</em> is the loss, in a failover, of data that a session had already seen.
  */
 public final class ClientTable {
 
@@ -42,7 +41,7 @@ public final class ClientTable {
         }
         table.addStatistic("lost INCR/RPUSH writes", client -> formatLost(client.figures()));
         table.addCount(
-                "  reported as lost but present", client -> client.figures().toldThere());
+                "  reported as lost but present", client -> client.figures().falseLossReports());
         table.addCount("calls", client -> client.figures().calls());
         table.addCount("failed calls", client -> client.figures().callsFailed());
         table.addCount(
@@ -109,9 +108,9 @@ public final class ClientTable {
             return "The failover lost writes that were not yet replicated."
                     + " Lockstep reported this to the application.\n";
         }
-        return figures.toldThere() == 0
+        return figures.falseLossReports() == 0
                 ? ""
-                : "Lockstep warned of " + Plural.of(figures.toldThere(), "possibly lost write")
+                : "Lockstep warned of " + Plural.of(figures.falseLossReports(), "possibly lost write")
                         + " after the failover, but the final check found none missing.\n";
     }
 
@@ -170,7 +169,7 @@ public final class ClientTable {
         // Leave out writes that were executed, but not confirmed by replicas in time. The table has a separate row for
         // them.
         failures.computeIfPresent(
-                LockstepAdapter.NOT_DURABLE, (reason, count) -> count - Math.max(0, figures.unconfirmed()));
+                LockstepAdapter.NOT_DURABLE, (_, count) -> count - Math.max(0, figures.unconfirmed()));
         return failures.entrySet().stream()
                 .filter(failure -> failure.getValue() > 0)
                 .sorted(Map.Entry.<String, Long>comparingByValue().reversed().thenComparing(Map.Entry.comparingByKey()))

@@ -1,19 +1,16 @@
 package dev.lockstep.drill.internal.copy;
 
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.sync.Member;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicIntegerArray;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 
-/**
- * The copier processes (members) that share a drill's copy, each with its own spool (on-disk buffer). Most drills have only one.
- * Thread-safe.
- */
-final class Copiers implements AutoCloseable {
+/** The members that share a drill's copy, each with its own spool. Most drills have only one. Thread-safe. */
+final class Copiers implements DrillRunner.Resource {
 
     private final List<Copier> all;
     private final Path folder;
@@ -24,28 +21,27 @@ final class Copiers implements AutoCloseable {
      *
      * @param sourceUri supplies the current URI of the source, which a fault may change
      * @param folder the parent folder of the spools
-     * @param onStateReported runs for every new state of a member
      */
     Copiers(
             int count,
-            Class<?> mainClass,
+            CopierProgram.Customizer customizer,
             Supplier<String> sourceUri,
             String targetUri,
             Path folder,
-            Runnable onStateReported,
-            Consumer<Copier.Exit> onExit) {
+            CopyTimeline timeline) {
         this.folder = folder;
         this.discardedSpoolCounts = new AtomicIntegerArray(count);
         this.all = IntStream.range(0, count)
                 .mapToObj(index -> new Copier(
-                        mainClass,
-                        () -> List.of(
+                        index + 1,
+                        () -> new CopierProgram.Job(
                                 sourceUri.get(),
                                 targetUri,
                                 spoolOf(index).toString(),
-                                new Member(index, count).toString()),
-                        onStateReported,
-                        onExit))
+                                new Member(index, count).toString(),
+                                customizer),
+                        () -> timeline.onStateReported(this::state),
+                        timeline::onCopierExited))
                 .toList();
     }
 
@@ -77,7 +73,7 @@ final class Copiers implements AutoCloseable {
     }
 
     /** Makes sure that each member is running, disables restarts, and returns the future exit of each. */
-    List<CompletableFuture<Copier.Exit>> startFinalRuns() {
+    List<CompletableFuture<CopierExit>> startFinalRuns() {
         return all.stream().map(Copier::startFinalRun).toList();
     }
 

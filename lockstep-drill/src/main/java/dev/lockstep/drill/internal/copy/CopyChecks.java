@@ -13,8 +13,7 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
- * The comparisons of a copy drill, the fault-injection test of copying one Redis deployment to another. They find where source and target
- * differ, and where the target contradicts the ledger (the load generator's record of acknowledged writes). Pure functions.
+ * The comparisons of a copy drill. They find where source and target differ, and where the target contradicts the ledger. Pure functions.
  *
  * <p>A check's result is a {@code Judged}: its name, the number of items checked, the number of violations, and some examples.
  */
@@ -162,7 +161,7 @@ final class CopyChecks {
         Map<String, String> violations = new TreeMap<>();
         sums.forEach((key, sum) -> {
             KeyContent content = target.get(key);
-            long value = content == null ? 0 : Long.parseLong(content.elements().get(0));
+            long value = content == null ? 0 : Long.parseLong(content.elements().getFirst());
             if (value < sum.acknowledged() || value > sum.acknowledged() + sum.uncertain()) {
                 violations.put(
                         key,
@@ -221,7 +220,7 @@ final class CopyChecks {
             if (content.type().equals("list") && key.startsWith(CopyWorkload.LIST + ":")) {
                 content.elements()
                         .forEach(element -> listsByElement
-                                .computeIfAbsent(element, e -> new ArrayList<>())
+                                .computeIfAbsent(element, _ -> new ArrayList<>())
                                 .add(key));
             }
         });

@@ -26,8 +26,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last step of a copy drill (the fault-injection test of {@code sync}): requests a cut-over (the switch from source to target) while
- * the writer is still writing, performs the operator's steps from docs/guides/migrate.md, and checks how the copier processes exit.
+ * The last step of a copy drill: requests a cut-over while the writer is still writing, performs the operator's steps from
+ * docs/guides/migrate.md, and checks how the copier processes exit.
  *
  * <p>A cut-over stops writes with CLIENT PAUSE. If the source forbids that command, the cut-over must prompt the operator to stop the
  * writers. The drill's writer then only polls, like an idle queue consumer.
@@ -55,7 +55,7 @@ final class CopyCutOver {
     /** Completes when the cut-over prompts the operator to stop the writers. */
     private final CompletableFuture<Long> stopRequestedAtNanos = new CompletableFuture<>();
 
-    private List<CompletableFuture<Copier.Exit>> restartedExits = List.of();
+    private List<CompletableFuture<CopierExit>> restartedExits = List.of();
 
     CopyCutOver(CopySource source, CopySide target, Copiers copiers, Waiter waiter, CopyVerifier verifier) {
         this.source = source;
@@ -79,7 +79,7 @@ final class CopyCutOver {
         }
         source.writer().resumeWithoutCatchUp();
         // Disable automatic restarts, because each copier must exit after the cut-over.
-        List<CompletableFuture<Copier.Exit>> exits = copiers.startFinalRuns();
+        List<CompletableFuture<CopierExit>> exits = copiers.startFinalRuns();
         long startNanos = nowNanos();
         OrderedCutOver result = requestCutOver(sourceCloses, listener);
         long endNanos = nowNanos();
@@ -100,7 +100,7 @@ final class CopyCutOver {
                                         + " support CLIENT PAUSE");
             }
             TimeUnit.MILLISECONDS.sleep(LINGER_MILLIS);
-            violations.addAll(checkExits(exits, exit -> exit.code() == CopierMain.EXIT_CUT_OVER, "the sync process"));
+            violations.addAll(checkExits(exits, exit -> exit.cause() == CopierExit.Cause.CUT_OVER, "the sync process"));
             disconnectWriterAndUnpause();
             if (sourceCloses) {
                 checkClosedAndReopen();
@@ -172,9 +172,9 @@ final class CopyCutOver {
             return result;
         } catch (ExecutionException e) {
             violations.add("the cut-over failed: " + Causes.message(Objects.requireNonNullElse(e.getCause(), e)));
-        } catch (TimeoutException e) {
+        } catch (TimeoutException _) {
             violations.add("the cut-over did not finish within " + Formats.duration(CUT_OVER_TIMEOUT) + "; last step: "
-                    + (steps.isEmpty() ? "none" : steps.get(steps.size() - 1)));
+                    + (steps.isEmpty() ? "none" : steps.getLast()));
         } finally {
             thread.interrupt();
             thread.join(EXIT_TIMEOUT.toMillis());
@@ -213,7 +213,7 @@ final class CopyCutOver {
                 }
             }
         }
-        CutOverOrder.reopenSource(Deployment.parse(source.side().uri()), warning -> {});
+        CutOverOrder.reopenSource(Deployment.parse(source.side().uri()), _ -> {});
     }
 
     /**
@@ -234,13 +234,13 @@ final class CopyCutOver {
 
     /** Waits for the copiers to exit, and describes each one that does not exit as expected. */
     private List<String> checkExits(
-            List<CompletableFuture<Copier.Exit>> exits, Predicate<Copier.Exit> expected, String label)
+            List<CompletableFuture<CopierExit>> exits, Predicate<CopierExit> expected, String label)
             throws InterruptedException {
         waiter.tryAwait(() -> exits.stream().allMatch(CompletableFuture::isDone), EXIT_TIMEOUT);
         List<String> mismatches = new ArrayList<>();
         for (int member = 0; member < exits.size(); member++) {
             String memberLabel = exits.size() == 1 ? label : label.replaceFirst("^the ", "") + " " + member;
-            Copier.Exit exit = exits.get(member).getNow(null);
+            CopierExit exit = exits.get(member).getNow(null);
             if (exit == null) {
                 mismatches.add(memberLabel + " did not exit within " + Formats.duration(EXIT_TIMEOUT)
                         + "; last output: " + copiers.get(member).kill());

@@ -20,9 +20,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Injects and heals the faults of a copy drill: the fault-injection test of {@code sync}, which copies a source Redis deployment to a
- * target. A fault hits the source, the target, or a <em>copier</em> (a child JVM that runs {@code sync}). Copiers that share one copy are
- * called <em>members</em>.
+ * Injects and heals the faults of a copy drill. A fault hits the source, the target, or a copier.
  *
  * <p>A fault's <em>selector</em> is a random number below 1,000. It chooses the victim, and also serves as a random delay in milliseconds
  * or a random size. For a member's fault, it is the member's index.
@@ -95,16 +93,14 @@ final class CopyFaultInjector {
         }
         long startNanos = waiter.nanoClock().getAsLong();
         SyncProgress.Phase phase = copiers.state().phase();
-        Thread killerThread = new Thread(
-                () -> {
-                    try {
-                        TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis() / 2 + planned.selector() % 700);
-                        replaceCopier(planned.selector());
-                    } catch (InterruptedException e) {
-                        Thread.currentThread().interrupt();
-                    }
-                },
-                "drill-killer");
+        Thread killerThread = Thread.ofPlatform().name("drill-killer").unstarted(() -> {
+            try {
+                TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis() / 2 + planned.selector() % 700);
+                replaceCopier(planned.selector());
+            } catch (InterruptedException _) {
+                Thread.currentThread().interrupt();
+            }
+        });
         // Some faults also kill the copier halfway through. Faults that stop the writer do this in their own method.
         boolean killsMeanwhile = planned.alsoKillsCopier() && !planned.has(Trait.STOPS_WRITES);
         if (killsMeanwhile) {
@@ -243,7 +239,7 @@ final class CopyFaultInjector {
                 .filter(replica ->
                         CopySide.replicationField(replica, "connected_slaves").equals("0"))
                 .findFirst()
-                .orElse(replicas.get(0));
+                .orElse(replicas.getFirst());
         List<LocalServer> others =
                 replicas.stream().filter(replica -> !replica.equals(successor)).toList();
         others.forEach(replica -> replica.command("CONFIG", "SET", "replica-priority", "0"));

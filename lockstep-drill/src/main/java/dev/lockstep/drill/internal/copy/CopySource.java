@@ -4,6 +4,7 @@ import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyDrillSettings.Kind;
 import dev.lockstep.drill.internal.copy.CopyFaultTable.Trait;
 import dev.lockstep.drill.internal.copy.CopyPlan.PlannedFault;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.Waiter;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -11,11 +12,10 @@ import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The source Redis deployment of a copy drill (the fault-injection test of copying it to a target), with the writer that generates its
- * load. A fault can replace both with new instances. Each writer has a <em>ledger</em>: its record of acknowledged writes, against which
- * the target is checked.
+ * The source Redis deployment of a copy drill, with the writer that generates its load. A fault can replace both with new instances. Each
+ * writer has its own ledger.
  */
-final class CopySource implements AutoCloseable {
+final class CopySource implements DrillRunner.Resource {
 
     private record SideAndWriter(CopySide side, CopyWriter writer) {
         void close() {
@@ -50,7 +50,7 @@ final class CopySource implements AutoCloseable {
         CopySide side = CopySide.start(
                 "source",
                 kind,
-                // If several copier processes (members) share the copy, a cluster has two shards for each.
+                // If several members share the copy, a cluster has two shards for each.
                 settings.members() > 1 ? 2 * settings.members() : CopySide.DEFAULT_SHARDS,
                 plan.has(Trait.CUTS_LINKS) || plan.has(Trait.SLOWS_LINKS),
                 plan.distances().source(),

@@ -18,8 +18,8 @@ import java.util.TreeMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
- * Checks that the target Redis deployment equals the source at the end of a copy drill (the fault-injection test of {@code sync}). The
- * verdict is INVALID if any check found a violation, UNKNOWN if a check was inconclusive, and VALID otherwise.
+ * Checks that the target Redis deployment equals the source at the end of a copy drill. The verdict is INVALID if any check found a
+ * violation, UNKNOWN if a check was inconclusive, and VALID otherwise.
  */
 final class CopyVerifier {
     /* There are three independent checks: `Verify`, a comparison that reads both sides type by type through Lettuce, and the ledger (the
@@ -154,7 +154,7 @@ final class CopyVerifier {
             // Unsettled keys kept changing, so they could not be compared.
             if (result.unsettled() > 0) {
                 markInconclusive("lockstep verify could not compare " + Plural.of(result.unsettled(), "key")
-                        + ", including '" + result.unsettledKeys().get(0).key()
+                        + ", including '" + result.unsettledKeys().getFirst().key()
                         + "'. This can happen when a key keeps changing");
             }
             inconclusiveReasons.addAll(result.doubts());
@@ -170,7 +170,7 @@ final class CopyVerifier {
                         + (finding.evidence().isEmpty()
                                 ? ""
                                 : (finding.found() == 1 ? " (" : " (for example, ")
-                                        + finding.evidence().get(0) + ")"))
+                                        + finding.evidence().getFirst() + ")"))
                 .toList();
         if (!invalidReasons.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, invalidReasons);

@@ -1,7 +1,7 @@
 package dev.lockstep.drill.internal.copy;
 
 import dev.lockstep.drill.CopyResult;
-import dev.lockstep.drill.internal.faults.Daemons;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import java.util.List;
@@ -16,7 +16,7 @@ import java.util.stream.Stream;
  * Keeps checking the lists at a copy drill's target for duplicates. Each element is pushed only once, so this detects a write that was
  * applied twice, which a later full copy would hide from the final checks. Thread-safe.
  */
-final class ListDuplicateMonitor implements AutoCloseable {
+final class ListDuplicateMonitor implements DrillRunner.Resource {
     /* Each list is checked separately: the workload moves elements between lists, so during a full copy an element may be in both its old
      * and its new list. The script runs on every node, and pcall ignores the errors for keys that belong to other nodes. */
 
@@ -35,8 +35,8 @@ final class ListDuplicateMonitor implements AutoCloseable {
             .toArray(String[]::new);
 
     private final CopySide target;
-    private final ScheduledExecutorService reader =
-            Executors.newSingleThreadScheduledExecutor(task -> Daemons.create("drill-reader", task));
+    private final ScheduledExecutorService reader = Executors.newSingleThreadScheduledExecutor(
+            Thread.ofPlatform().name("drill-reader").daemon().factory());
     private final Set<String> duplicates = new TreeSet<>();
     private long checkedCount;
 
@@ -54,10 +54,10 @@ final class ListDuplicateMonitor implements AutoCloseable {
         for (LocalServer node : target.deployment().dataNodes()) {
             try {
                 if (node.command(COMMAND) instanceof List<?> reply) {
-                    checkedCount += Long.parseLong(String.valueOf(reply.get(0)));
+                    checkedCount += Long.parseLong(String.valueOf(reply.getFirst()));
                     reply.stream().skip(1).map(String::valueOf).forEach(duplicates::add);
                 }
-            } catch (LocalRedisException e) {
+            } catch (LocalRedisException _) {
                 // The node is affected by a fault. Too few reads make the verdict UNKNOWN.
             }
         }

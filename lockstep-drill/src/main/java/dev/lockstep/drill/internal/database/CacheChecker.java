@@ -17,8 +17,8 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Checks the reads of a database cache that a drill (a fault-injection test) has recorded. It finds stale reads, rows that are still stale
- * at the end, and values that were read without having been committed. Times are nanoseconds since the drill's first call.
+ * Checks the reads of a database cache that a drill has recorded. It finds stale reads, rows that are still stale at the end, and values
+ * that were read without having been committed. Times are nanoseconds since the drill's first call.
  *
  * <p>Each commit increments its row's version. A read <em>may</em> see that version once the commit has begun. The cache's guarantee
  * ({@code Promise}) decides from when a read <em>must</em> see it: when the commit returned, when the writer invalidated the cache
@@ -46,7 +46,7 @@ final class CacheChecker {
         this.promise = promise;
         this.exemption = exemption;
         this.gaps = history.invalidationGaps().stream()
-                .filter(gap -> promise == Promise.SINCE_NOTIFIED)
+                .filter(_ -> promise == Promise.SINCE_NOTIFIED)
                 .sorted(Comparator.comparingLong(InvalidationGap::fromNanos).reversed())
                 .toList();
         history.commits().stream()
@@ -56,8 +56,7 @@ final class CacheChecker {
     }
 
     private void addRequiredCommit(Commit commit) {
-        TreeMap<Long, Commit> requiredByTime =
-                requiredCommitsByRow.computeIfAbsent(commit.row(), row -> new TreeMap<>());
+        TreeMap<Long, Commit> requiredByTime = requiredCommitsByRow.computeIfAbsent(commit.row(), _ -> new TreeMap<>());
         if (requiredByTime.isEmpty()
                 || requiredByTime.lastEntry().getValue().version().number()
                         < commit.version().number()) {
@@ -173,7 +172,7 @@ final class CacheChecker {
         Map<Integer, Map<RowVersion, Long>> commitStartNanosByRow = new HashMap<>();
         history.commits()
                 .forEach(commit -> commitStartNanosByRow
-                        .computeIfAbsent(commit.row(), row -> new HashMap<>())
+                        .computeIfAbsent(commit.row(), _ -> new HashMap<>())
                         .put(commit.version(), commit.invokedNanos()));
         List<Occurrence> violations = new ArrayList<>();
         List<Read> reads = new ArrayList<>(history.reads());

@@ -23,9 +23,9 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Derives the verdict and the statistics of one database cache from the reads and commits that a drill (a fault-injection test) has
- * recorded. The verdict is INVALID if the cache broke its <em>promise</em> (its consistency guarantee) or a writer thread never recovered,
- * UNKNOWN if there is too little evidence, and VALID otherwise. A pure function.
+ * Derives the verdict and the statistics of one database cache from the reads and commits that a drill has recorded. The verdict is INVALID
+ * if the cache broke its <em>promise</em> or a writer thread never recovered, UNKNOWN if there is too little evidence, and VALID otherwise.
+ * A pure function.
  *
  * <p>A {@code Finding} holds one kind of violation ({@code what}), its occurrences ({@code found}), and the number of items checked
  * ({@code judged}).
@@ -50,7 +50,6 @@ final class CacheJudge {
      * @param failovers how often another node became primary
      * @param inconclusiveReason why a fault could not be injected, or the servers did not recover; null if all went well
      * @param outages the database faults
-     * @param olderPod the pod (application process) that runs an older release of the cache; -1 if none does
      * @param stuckWriters how many of the cache's writer threads never recovered
      */
     record Conditions(
@@ -61,7 +60,7 @@ final class CacheJudge {
             @Nullable String inconclusiveReason,
             List<DatabaseOutage> outages,
             List<PodFault> podFaults,
-            int olderPod,
+
             int stuckWriters) {
 
         /**
@@ -84,9 +83,7 @@ final class CacheJudge {
     private CacheJudge() {}
 
     static CacheResult judge(CacheUnderTest cache, CacheHistory history, Conditions conditions) {
-        // A stale read from a database replica is exempt if its process runs an older release, or if an eventually
-        // consistent cache could reach only that replica.
-        ReplicaReadExemption exemption = new ReplicaReadExemption(conditions.olderPod(), conditions.podFaults());
+        ReplicaReadExemption exemption = new ReplicaReadExemption(conditions.podFaults());
         // Only the first check decides the verdict; the other two serve the statistics. The second also finds the
         // exempt reads. The third requires every commit to be visible at once, so it also finds the stale reads that
         // the promise allows.
@@ -94,8 +91,8 @@ final class CacheJudge {
         List<Finding> withoutExemptions = CacheChecker.check(history, cache.promise(), ReplicaReadExemption.NONE);
         List<Finding> strict = CacheChecker.check(history, Promise.SINCE_COMMIT, ReplicaReadExemption.NONE);
         // The first finding is that of stale reads.
-        long allowedStaleReads = (long) strict.get(0).found().size()
-                - withoutExemptions.get(0).found().size();
+        long allowedStaleReads = (long) strict.getFirst().found().size()
+                - withoutExemptions.getFirst().found().size();
         CacheResult.Figures figures = figures(
                 history, conditions, allowedStaleReads, violationCount(withoutExemptions) - violationCount(findings));
         return new CacheResult(
@@ -122,7 +119,7 @@ final class CacheJudge {
                 .count();
         // Samples are running totals, so take the last sample.
         CacheAdapter.Counts counts =
-                history.samples().stream().map(Sample::counts).reduce(CacheAdapter.Counts.NONE, (before, last) -> last);
+                history.samples().stream().map(Sample::counts).reduce(CacheAdapter.Counts.NONE, (_, last) -> last);
         return new CacheResult.Figures(
                 history.reads().size(),
                 hitRatio(history.samples(), conditions, false),

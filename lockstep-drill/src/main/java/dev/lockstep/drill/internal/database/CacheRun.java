@@ -30,9 +30,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs the workload of one cache in one <em>pod</em> (a child JVM that acts as an application instance) of a database drill, the
- * fault-injection test of database caches. Reader threads read rows through the cache, while writer threads update them in the database.
- * All calls are recorded, so that the drill can search them for stale reads.
+ * Runs the workload of one cache in one pod of a database drill. Reader threads read rows through the cache, while writer threads update
+ * them in the database. All calls are recorded, so that the drill can search them for stale reads.
  *
  * <p>The order of calls is {@code addGapProbes}, {@code start}, {@code stop}, {@code drain}, {@code collectHistory}. Resources are released
  * only when the pod exits.
@@ -130,7 +129,6 @@ final class CacheRun {
             ItemTable table,
             CacheProgram.Setup setup,
             ClientResources resources,
-            @Nullable OlderRelease olderRelease,
             LongSupplier nanoClock)
             throws Exception {
         this.definition = definition;
@@ -148,8 +146,7 @@ final class CacheRun {
                         pool,
                         DataSources.unpooled(setup.database()),
                         setup.log(),
-                        loader,
-                        olderRelease));
+                        loader));
         // The baseline without a cache has no readers.
         for (int i = 0; i < DatabaseWorkload.READERS && !definition.name().equals(CacheUnderTest.NONE.name()); i++) {
             CacheReader reader = new CacheReader(cache, pod, counters, nanoClock);
@@ -165,11 +162,9 @@ final class CacheRun {
                     },
                     DatabaseWorkload.READS_PER_SECOND);
         }
-        // After a database failover, pooled connections to the former primary must be evicted. The current Lockstep
-        // release does that when a writer calls it. The writer must do it itself in three cases: the cache is not
-        // Lockstep's (isControl), the release is older, or the cache is invalidated from the replication log
-        // (isFollowed), so writers never call it.
-        boolean evictOnFailure = definition.isControl() || olderRelease != null || definition.isFollowed();
+        // After a database failover, pooled connections to the former primary must be evicted. Lockstep does that
+        // when a writer calls it. The writer of a control or of a followed cache never does, so it evicts them itself.
+        boolean evictOnFailure = definition.isControl() || definition.isFollowed();
         for (int i = 0; i < DatabaseWorkload.WRITERS; i++) {
             CacheWriter writer = new CacheWriter(
                     cache, pool, evictOnFailure, table, workload(setup, 50 + i), counters, nanoClock, () -> stopped);
@@ -224,7 +219,7 @@ final class CacheRun {
                     pacer.await(wakeUp);
                     call.run();
                 }
-            } catch (InterruptedException e) {
+            } catch (InterruptedException _) {
                 // The drill is over.
             }
         }));

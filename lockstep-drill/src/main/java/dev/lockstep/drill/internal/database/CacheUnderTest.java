@@ -25,9 +25,7 @@ record CacheUnderTest(
     enum Promise {
         /** From when the commit has returned. */
         SINCE_COMMIT,
-        /**
-         * From when the writer has invalidated the cache. A near (in-process) cache may serve the old value for its lease time beyond that.
-         */
+        /** From when the writer has invalidated the cache. A near cache may serve the old value for its lease time beyond that. */
         SINCE_NOTIFIED,
         /** From when the staleness bound has passed since the commit. */
         AFTER_BOUND;
@@ -58,8 +56,7 @@ record CacheUnderTest(
     static final String DELETE_TWICE = "delayed double delete";
 
     /** Writers without a cache, which are the baseline for the writers of the caches. */
-    static final CacheUnderTest NONE =
-            control("no cache", Promise.SINCE_COMMIT, List.of(), setup -> new NoCacheAdapter());
+    static final CacheUnderTest NONE = control("no cache", Promise.SINCE_COMMIT, List.of(), _ -> new NoCacheAdapter());
 
     /** A cache that is invalidated by following the database's replication log. */
     static final CacheUnderTest FOLLOWED = judged(
@@ -94,12 +91,12 @@ record CacheUnderTest(
                         NEVER_OLDER,
                         Promise.SINCE_COMMIT,
                         settings("writers call Changes.beforeCommit(…) before each commit", Agreement.NEVER_OLDER),
-                        setup -> ReadThroughAdapter.connect(setup, Agreement.NEVER_OLDER)),
+                        setup -> new ReadThroughAdapter(setup, Agreement.NEVER_OLDER)),
                 judged(
                         SOON_EQUAL,
                         Promise.SINCE_NOTIFIED,
                         settings("writers call Changes.afterCommit() after each commit", Agreement.SOON_EQUAL),
-                        setup -> ReadThroughAdapter.connect(setup, Agreement.SOON_EQUAL)),
+                        setup -> new ReadThroughAdapter(setup, Agreement.SOON_EQUAL)),
                 control(
                         EVICT,
                         Promise.SINCE_COMMIT,

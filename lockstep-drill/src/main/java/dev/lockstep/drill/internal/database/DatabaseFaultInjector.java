@@ -18,9 +18,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Injects the database faults of a drill (a fault-injection test), such as a restart or a switchover. First come the <em>overlapping</em>
- * faults, each planned to coincide with a Redis fault. When all other faults are over, two <em>isolated</em> faults follow, which show how
- * fast the workload's writers recover from a database fault alone.
+ * Injects the database faults of a drill, such as a restart or a switchover. First come the <em>overlapping</em> faults, each planned to
+ * coincide with a Redis fault. When all other faults are over, two <em>isolated</em> faults follow, which show how fast the workload's
+ * writers recover from a database fault alone.
  *
  * <p>The kinds of faults are used round-robin. Each fault runs on its own thread, because the drill's thread must keep handling the Redis
  * faults.
@@ -56,8 +56,7 @@ final class DatabaseFaultInjector implements AutoCloseable {
         if (runningFault != null) {
             cooldownEndNanos = nowNanos + COOLDOWN_NANOS;
             if (runningFault.isDone()) {
-                // This only records the finished fault; the injector stays usable.
-                close();
+                awaitRunningFault();
             }
         } else if (failureReason == null && nowNanos >= cooldownEndNanos) {
             Overlap next = pendingOverlaps.peek();
@@ -101,12 +100,10 @@ final class DatabaseFaultInjector implements AutoCloseable {
         listener.onFault(nowNanos, row.description());
         runningFault = CompletableFuture.supplyAsync(
                 () -> {
-                    // A database fault targets no single pod (application process). inject() returns the healing
-                    // action, which runs at once.
-                    row.action().inject(context, ReplicaReadExemption.NO_POD).run();
+                    row.injectIntoDatabase(context);
                     return new InjectedFault(kind, nowNanos, nanoClock.getAsLong());
                 },
-                task -> new Thread(task, "drill-database-fault").start());
+                Thread.ofPlatform().name("drill-database-fault")::start);
     }
 
     /** The completed faults, for measuring recovery times. Empty if any injection failed, because the times would then be meaningless. */
@@ -123,6 +120,10 @@ final class DatabaseFaultInjector implements AutoCloseable {
     /** Waits for the running fault, which could otherwise start a server after the drill has ended. */
     @Override
     public void close() {
+        awaitRunningFault();
+    }
+
+    private void awaitRunningFault() {
         if (runningFault != null) {
             try {
                 injectedFaults.add(runningFault.join());

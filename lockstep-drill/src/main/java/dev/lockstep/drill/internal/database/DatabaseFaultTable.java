@@ -8,10 +8,7 @@ import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/**
- * Defines each {@link DatabaseFault}: its description in reports, its target, and how the drill injects and heals it. A <em>pod</em> is a
- * child JVM that uses the caches.
- */
+/** Defines each {@link DatabaseFault}: its description in reports, its target, and how the drill injects and heals it. */
 public final class DatabaseFaultTable {
 
     /** What a fault is injected into. */
@@ -32,7 +29,12 @@ public final class DatabaseFaultTable {
         Runnable inject(Context context, int pod);
     }
 
-    record Row(String description, Target target, Action action) {}
+    record Row(String description, Target target, Action action) {
+        /** Injects a fault of the database, and returns when it is over. */
+        void injectIntoDatabase(Context context) {
+            action.inject(context, /* pod= */ 0).run();
+        }
+    }
 
     private DatabaseFaultTable() {}
 
@@ -55,8 +57,7 @@ public final class DatabaseFaultTable {
                 databaseRow(
                         "database switchover",
                         context -> context.database().switchOver(context.seed(), context.nanoClock()));
-            case STALE_ADDRESS ->
-                new Row("routed to the former database primary", Target.NONE, (context, pod) -> () -> {});
+            case STALE_ADDRESS -> new Row("routed to the former database primary", Target.NONE, (_, _) -> () -> {});
             case STOP_POD ->
                 new Row(
                         "paused",
@@ -76,7 +77,7 @@ public final class DatabaseFaultTable {
             case WAITING_REPLICA ->
                 databaseRow("database commits blocked waiting for a replica", DatabaseFaultTable::holdCommits);
             case KILL_FOLLOWER ->
-                new Row("killed while reading the database's change log", Target.POD, (context, pod) -> {
+                new Row("killed while reading the database's change log", Target.POD, (context, _) -> {
                     context.pods().killFollower();
                     return () -> {};
                 });
@@ -84,7 +85,7 @@ public final class DatabaseFaultTable {
                 new Row(
                         "disconnected from the database's change log (along with all other processes)",
                         Target.POD,
-                        (context, pod) -> cut(context.database().logRoutes()));
+                        (context, _) -> cut(context.database().logRoutes()));
         };
     }
 
@@ -94,7 +95,7 @@ public final class DatabaseFaultTable {
      * @param fault blocks until the database accepts the writes of every pod again, so nothing is left to heal
      */
     private static Row databaseRow(String description, Consumer<Context> fault) {
-        return new Row(description, Target.DATABASE, (context, pod) -> {
+        return new Row(description, Target.DATABASE, (context, _) -> {
             fault.accept(context);
             context.pods().wakeWorkers();
             return () -> {};

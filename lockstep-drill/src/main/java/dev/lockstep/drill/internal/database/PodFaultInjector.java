@@ -12,7 +12,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Injects the faults of single pods (child JVMs that use the caches) in a database drill, one at a time, in parallel with the Redis faults.
+ * Injects the faults of single pods in a database drill, one at a time, in parallel with the Redis faults.
  *
  * <p>When one pod is cut off from Redis, its writers cannot invalidate the cache. They must disable the cache through the database and wait
  * before they commit, because the other pod still gets hits. To test this, the other pod runs a <em>read burst</em>: it reads more often
@@ -41,8 +41,7 @@ final class PodFaultInjector implements AutoCloseable {
         long nowNanos = context.nanoClock().getAsLong();
         if (activeFault != null) {
             if (nowNanos >= activeFault.startNanos() + activeFault.step().durationNanos()) {
-                // This only heals the active fault; the injector stays usable.
-                close();
+                healActiveFault();
             }
         } else if (!pendingSteps.isEmpty() && prepareAndCheckDue(pendingSteps.element(), nowNanos)) {
             PodStep step = pendingSteps.remove();
@@ -74,9 +73,12 @@ final class PodFaultInjector implements AutoCloseable {
         return faults;
     }
 
-    /** Heals the running fault. */
     @Override
     public void close() {
+        healActiveFault();
+    }
+
+    private void healActiveFault() {
         ActiveFault active = activeFault;
         activeFault = null;
         if (active != null) {

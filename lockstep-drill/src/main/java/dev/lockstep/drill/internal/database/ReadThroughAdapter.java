@@ -24,9 +24,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets a database drill (a fault-injection test) use Lockstep's read-through caches, as an application would. The test rows are split among
- * three caches, one for each {@code CacheKind}: plain, with a near cache, and with refresh-ahead. The {@code Agreement} is their
- * consistency level.
+ * Lets a database drill use Lockstep's read-through caches, as an application would. The test rows are split among three caches, one for
+ * each {@code CacheKind}: plain, with a near cache, and with refresh-ahead. The {@code Agreement} is their consistency level.
  */
 class ReadThroughAdapter implements CacheAdapter {
     private static final long RETRY_DELAY_MILLIS = 20;
@@ -49,12 +48,6 @@ class ReadThroughAdapter implements CacheAdapter {
         for (CacheKind kind : CacheKind.values()) {
             caches.put(kind, database.cache(kind.cacheName(setup.keyPrefix()), setup.loader(), specs.apply(kind)));
         }
-    }
-
-    static CacheAdapter connect(ProcessSetup setup, Agreement agreement) throws Exception {
-        return setup.olderRelease() == null
-                ? new ReadThroughAdapter(setup, agreement)
-                : new OlderReleaseAdapter(setup.olderRelease(), setup, agreement);
     }
 
     static CacheSpec<String> spec(Agreement agreement, CacheKind kind) {
@@ -121,7 +114,7 @@ class ReadThroughAdapter implements CacheAdapter {
             try {
                 invalidation.call();
                 return;
-            } catch (RedisException e) {
+            } catch (RedisException _) {
                 TimeUnit.MILLISECONDS.sleep(RETRY_DELAY_MILLIS);
             }
         }

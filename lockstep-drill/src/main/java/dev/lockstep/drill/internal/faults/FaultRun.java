@@ -13,9 +13,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One execution of a fault in a drill (a fault-injection test on local Redis servers). It picks the affected servers, and passes itself to
- * the fault's action from {@code FaultTable}. That action, such as killing {@code server()}, returns the action that heals the fault, such
- * as a restart.
+ * One execution of a fault in a drill. It picks the affected servers, and passes itself to the fault's action from {@code FaultTable}. That
+ * action, such as killing {@code server()}, returns the action that heals the fault, such as a restart.
  */
 final class FaultRun {
 
@@ -92,7 +91,7 @@ final class FaultRun {
 
     /** The target server. */
     LocalServer server() {
-        return servers.get(0);
+        return servers.getFirst();
     }
 
     /** The target server, and the replica that some faults affect together with it. */
@@ -150,7 +149,7 @@ final class FaultRun {
         if (!backgroundTask.isCompletedExceptionally()) {
             return null;
         }
-        Throwable failure = backgroundTask.handle((nothing, e) -> e).join();
+        Throwable failure = backgroundTask.handle((_, e) -> e).join();
         return failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
     }
 

@@ -17,7 +17,7 @@ import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /**
- * Polls the Redis servers of a drill (a fault-injection test), to record failovers and to decide when the deployment has recovered.
+ * Polls the Redis servers of a drill, to record failovers and to decide when the deployment has recovered.
  *
  * <p>Every data node is polled for its role about 20 times a second, and {@code ObservedShards} stores the results. The <em>observers</em>
  * (the Sentinels, or all nodes of a cluster) are polled less often for their view of the topology. Each poll loop has its own thread, so a
@@ -115,7 +115,7 @@ public final class ServerPoller implements AutoCloseable {
         try {
             observed.recordClusterId(node.name(), String.valueOf(node.command("CLUSTER", "MYID")));
             return true;
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             return false;
         }
     }
@@ -125,7 +125,7 @@ public final class ServerPoller implements AutoCloseable {
             boolean clusterOk = String.valueOf(node.command("CLUSTER", "INFO")).contains("cluster_state:ok");
             ClusterView view = ClusterView.parse(String.valueOf(node.command("CLUSTER", "NODES")));
             return clusterOk ? view : view.withClusterDown();
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             return ClusterView.NONE;
         }
     }
@@ -146,7 +146,7 @@ public final class ServerPoller implements AutoCloseable {
                 return String.valueOf(address.get(1));
             }
             return "";
-        } catch (LocalRedisException e) {
+        } catch (LocalRedisException _) {
             return "";
         }
     }

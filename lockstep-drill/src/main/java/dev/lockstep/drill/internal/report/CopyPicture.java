@@ -6,10 +6,7 @@ import dev.lockstep.sync.SyncProgress;
 import java.util.List;
 import java.util.Locale;
 
-/**
- * Renders the timeline of a copy drill (the fault-injection test of copying one Redis deployment to another) as one SVG: the faults, the
- * phase of the copy, its lag, and the write rate.
- */
+/** Renders the timeline of a copy drill as one SVG: the faults, the phase of the copy, its lag, and the write rate. */
 public final class CopyPicture {
     private static final double FAULT_BANDS_TOP = 34;
     private static final double PHASES_TOP = 40;
@@ -28,8 +25,7 @@ public final class CopyPicture {
     private CopyPicture(CopyResult result) {
         this.result = result;
         List<Sample> samples = result.samples();
-        long lastSampleNanos =
-                samples.isEmpty() ? 1 : samples.get(samples.size() - 1).atNanos();
+        long lastSampleNanos = samples.isEmpty() ? 1 : samples.getLast().atNanos();
         this.lengthNanos = Math.max(1, Math.max(result.lengthNanos(), lastSampleNanos));
         this.axis = new TimeAxis(svg, lengthNanos, BOTTOM);
     }
@@ -143,7 +139,7 @@ public final class CopyPicture {
     }
 
     private int bucket(long nanos) {
-        return (int) Math.min(BUCKETS - 1, Math.max(0, nanos * BUCKETS / lengthNanos));
+        return Math.clamp(nanos * BUCKETS / lengthNanos, 0, BUCKETS - 1);
     }
 
     private static void appendPoint(StringBuilder points, double x, double y) {

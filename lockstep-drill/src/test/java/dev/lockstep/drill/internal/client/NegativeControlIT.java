@@ -22,6 +22,7 @@ import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.FaultKind;
 import dev.lockstep.drill.Verdict;
 import dev.lockstep.drill.Violation;
+import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.ObservedShards;
 import dev.lockstep.drill.internal.faults.PrimaryChange;
 import dev.lockstep.drill.internal.faults.Schedule;
@@ -132,7 +133,7 @@ class NegativeControlIT {
             throws InterruptedException {
         DrillSettings settings = DrillFixtures.settings(topology, seed, SECONDS_OF_LOAD, fault)
                 .withLoad(new DrillSettings.Load(16, 800, Duration.ofMillis(timeoutMillis)));
-        DrillResult result = ClientExecution.run(settings, List.of(client), new DrillListener() {});
+        DrillResult result = DrillRunner.run(ClientScenario.of(settings, List.of(client)), new DrillListener() {});
         assertThat(result.faults()).isNotEmpty();
         return result.clients().get(0);
     }
@@ -325,7 +326,7 @@ class NegativeControlIT {
         return new ClientHistory(
                 KEYS.keys(),
                 calls,
-                new ClientReports(reported, Map.of(), List.of(), false, Map.of()),
+                new ClientReports(reported, Map.of(), List.of(), false, Map.of(), false),
                 changes,
                 finals,
                 placement,

@@ -40,8 +40,8 @@ import org.slf4j.LoggerFactory;
  * Tracks the shards of a Redis Cluster, based on the slot maps ({@code CLUSTER NODES} replies) of its nodes.
  *
  * <p>Each {@link #poll} merges the latest maps into a {@link SlotDecision} (slot owners and members), groups the nodes into shards, and
- * keeps one probe (a polling connection) per node. The merged map only names each shard's expected primary. The shard's
- * {@link ShardTracker} accepts ("verifies") a primary once that node itself reports the role.
+ * keeps one probe per node. The merged map only names each shard's expected primary. The shard's {@link ShardTracker} accepts ("verifies")
+ * a primary once that node itself reports the role.
  */
 final class ClusterShards implements Shards {
 
@@ -88,7 +88,7 @@ final class ClusterShards implements Shards {
 
     /** The primaries of another cluster, by the map of one of its nodes. */
     private List<NodeAddress> primariesOf(List<MemberList> cluster) {
-        NodeProbe reporter = Objects.requireNonNull(nodes.get(cluster.get(0).reporter()));
+        NodeProbe reporter = Objects.requireNonNull(nodes.get(cluster.getFirst().reporter()));
         return Objects.requireNonNull(reporter.slotMap()).nodes().stream()
                 .filter(ClusterNode::primary)
                 .map(node -> node.myself() ? reporter.address() : node.address())
@@ -121,8 +121,7 @@ final class ClusterShards implements Shards {
             }
         }
         gate.remember(trackersByShard.values(), List.of());
-        // While no slot has an owner, reconnect to the seeds (the addresses in the URI), which may lead to another
-        // node next time.
+        // While no slot has an owner, reconnect to the seeds, which may lead to another node next time.
         dueNanos = Math.min(
                 dueNanos, nodes.redial(probe -> hasNoSlotOwners() && isSeed(probe) && probe.isReachable(), nowNanos));
         return primaryChanged ? nowNanos : dueNanos;
@@ -174,7 +173,7 @@ final class ClusterShards implements Shards {
         firstMapAtNanos = lastInput.maps().isEmpty() && layout.shards().isEmpty() ? nowNanos : firstMapAtNanos;
         lastInput = input;
         if (switched) {
-            nodes.forget(probe -> true);
+            nodes.forget(_ -> true);
         }
         SlotDecision before = decision;
         List<ClusterReply> ownReplies = selector.ownReplies(replies);
@@ -304,7 +303,7 @@ final class ClusterShards implements Shards {
 
     private ShardTracker trackerOf(ShardLayout.ShardEntry entry) {
         return trackersByShard.computeIfAbsent(
-                entry.name(), name -> new ShardTracker(name, context, this::diagnosis, primary -> true));
+                entry.name(), name -> new ShardTracker(name, context, this::diagnosis, _ -> true));
     }
 
     /** The probe of a member; null if there is none, or another node answers at its address. */
@@ -401,7 +400,7 @@ final class ClusterShards implements Shards {
                     ClusterNode owner = decision.nodes().get(entry.ownerId());
                     int firstSlot = entry.slots().isEmpty()
                             ? KeySlot.COUNT
-                            : entry.slots().get(0).first();
+                            : entry.slots().getFirst().first();
                     return new SortableShard(shard, firstSlot, owner == null ? "" : String.valueOf(owner.address()));
                 })
                 .sorted(Comparator.comparingInt(SortableShard::firstSlot).thenComparing(SortableShard::address))

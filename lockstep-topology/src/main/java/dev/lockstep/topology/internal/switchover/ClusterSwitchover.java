@@ -32,8 +32,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Performs a switchover (a planned change of primary, without data loss) of one Redis Cluster shard. It checks the preconditions, sends
- * {@code CLUSTER FAILOVER} to the replica, and waits for the result.
+ * Performs a switchover of one Redis Cluster shard. It checks the preconditions, sends {@code CLUSTER FAILOVER} to the replica, and waits
+ * for the result.
  */
 final class ClusterSwitchover {
     /* With CLUSTER FAILOVER (no FORCE or TAKEOVER), the primary pauses writes, the replica catches up, and the other primaries vote for it.
@@ -112,7 +112,7 @@ final class ClusterSwitchover {
         List<Shard> shards = topology.shards();
         if (requestedTarget == null) {
             if (shards.size() == 1) {
-                return shards.get(0);
+                return shards.getFirst();
             }
             throw SwitchoverErrors.refused("the cluster has " + shards.size()
                     + " shards; specify the replica to promote with --to (" + describeReplicas(shards) + ")");

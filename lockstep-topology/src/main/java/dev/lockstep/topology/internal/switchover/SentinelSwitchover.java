@@ -31,8 +31,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Performs a switchover (a planned change of primary, without data loss) of a Sentinel group. {@code SENTINEL FAILOVER} alone can lose
- * writes, and cannot be told which replica to promote.
+ * Performs a switchover of a Sentinel group. {@code SENTINEL FAILOVER} alone can lose writes, and cannot be told which replica to promote.
  *
  * <p>This class does the checks, the preparation and the cleanup. {@link Handover} pauses writes, waits for the replicas to catch up, and
  * triggers the failover.
@@ -169,7 +168,7 @@ final class SentinelSwitchover {
                 state.replicas().forEach(replica -> nodes.add(replica.address()));
             });
         }
-        Node primary = context.watcher().current().shards().get(0).primary();
+        Node primary = context.watcher().current().shards().getFirst().primary();
         if (primary == null) {
             throw SwitchoverErrors.refused(masterName + " currently has no primary; retry when a primary is available");
         }
@@ -181,7 +180,7 @@ final class SentinelSwitchover {
         if (reversalTarget != null) {
             UnaryOperator<NodeAddress> skipIntermediate =
                     address -> address.equals(reversalTarget) ? primary.address() : address;
-            infoByNode.replaceAll((node, info) -> info.role() == Role.REPLICA
+            infoByNode.replaceAll((_, info) -> info.role() == Role.REPLICA
                     ? ReplicationAddresses.withTranslatedAddresses(info, skipIntermediate)
                     : info);
         }
@@ -210,7 +209,7 @@ final class SentinelSwitchover {
             }
         });
         aliases.removeIf(other -> !context.isSameServer(other, primary));
-        infoByNode.replaceAll((node, info) -> ReplicationAddresses.withTranslatedAddresses(
+        infoByNode.replaceAll((_, info) -> ReplicationAddresses.withTranslatedAddresses(
                 info, address -> aliases.contains(address) ? primary : address));
     }
 
@@ -365,7 +364,7 @@ final class SentinelSwitchover {
             return expectedPriorities.entrySet().stream()
                     .allMatch(each -> each.getValue()
                             .equals(reported.get(context.watcher().known(each.getKey()))));
-        } catch (RedisException e) {
+        } catch (RedisException _) {
             return !sentinel.equals(decision.sentinel());
         }
     }
@@ -479,7 +478,7 @@ final class SentinelSwitchover {
         try {
             SentinelState state = fetchState(sentinel);
             return state.primary().equals(primary) && state.flags().equals(Set.of("master"));
-        } catch (RedisException e) {
+        } catch (RedisException _) {
             return false;
         }
     }

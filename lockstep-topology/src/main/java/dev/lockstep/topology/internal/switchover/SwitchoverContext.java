@@ -23,8 +23,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Runs one switchover (a planned change of primary), and provides what its steps share: connections, clock, progress messages and
- * cancellation.
+ * Runs one switchover, and provides what its steps share: connections, clock, progress messages and cancellation.
  *
  * <p>The switchover has its own thread, so that an interrupt of the caller cannot cut short the restoring of settings.
  */
@@ -74,13 +73,12 @@ public final class SwitchoverContext implements AutoCloseable {
             Consumer<String> warnings) {
         SwitchoverContext context = new SwitchoverContext(watcher, connections, clock, options, progress, warnings);
         CompletableFuture<Switchover> result = new CompletableFuture<>();
-        Thread thread = new Thread(() -> context.complete(result, target), "lockstep-switchover");
-        thread.start();
+        Thread.ofPlatform().name("lockstep-switchover").start(() -> context.complete(result, target));
         boolean interrupted = false;
         while (true) {
             try {
                 return result.get();
-            } catch (InterruptedException e) {
+            } catch (InterruptedException _) {
                 interrupted = true;
                 context.cancelRequested = true;
             } catch (ExecutionException e) {
@@ -197,10 +195,10 @@ public final class SwitchoverContext implements AutoCloseable {
         try {
             String runId = fetchRunId(other);
             return runId != null && runId.equals(fetchRunId(dataNode(known)));
-        } catch (RedisException e) {
+        } catch (RedisException _) {
             return false;
         } finally {
-            CompletableFuture<Void> unused = other.close();
+            var _ = other.close();
         }
     }
 

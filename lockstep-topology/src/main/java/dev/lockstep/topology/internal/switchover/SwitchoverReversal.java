@@ -10,8 +10,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reverses a switchover (a planned change of primary) after which some nodes cannot replicate from the new primary, if that loses no
- * writes.
+ * Reverses a switchover after which some nodes cannot replicate from the new primary, if that loses no writes.
  *
  * @param unableToFollow the nodes that cannot replicate from the new primary
  */
@@ -75,7 +74,7 @@ record SwitchoverReversal(
         try {
             return new ReplicationLoginCheck(context.connections())
                     .decide(oldPrimary, List.of(primary), unableToFollow, /* demoted= */ true);
-        } catch (RedisException e) {
+        } catch (RedisException _) {
             return new ReplicationLoginDecision(List.of(), List.of(), List.of());
         }
     }

@@ -27,8 +27,8 @@ import org.slf4j.LoggerFactory;
  * The alarm queue of one receiver (a webhook or command). It decides which message is next, with batching, backoff and retries, but does no
  * I/O.
  *
- * <p>An alarm is <em>firing</em> when a finding (a detected problem) appears, and <em>resolved</em> when it ends; both have the same
- * {@code dedupKey()}. An <em>event</em> alarm, such as a failover, is never resolved.
+ * <p>An alarm is <em>firing</em> when a finding appears, and <em>resolved</em> when it ends; both have the same {@code dedupKey()}. An
+ * <em>event</em> alarm, such as a failover, is never resolved.
  *
  * <p>Alarms go out in order. If the receiver keeps rejecting an alarm but accepts the next, the rejected alarm is <em>parked</em>: it no
  * longer blocks the queue, and is retried rarely. Shell commands are <em>at-most-once</em> receivers, and are never retried. Firing alarms
@@ -300,7 +300,7 @@ public final class Outbox {
                     .orElse(null);
         }
         // An alarm that was rejected before is sent alone, to isolate the cause.
-        int count = ready.get(0).refusals > 0
+        int count = ready.getFirst().refusals > 0
                 ? 1
                 : receiver.format()
                         .batchSize(ready.stream().map(each -> each.alarm).toList(), nowMillis);
@@ -382,7 +382,7 @@ public final class Outbox {
         // A single alarm was rejected. That is expected for a parked alarm, so it causes no backoff. Any other alarm
         // is bypassed once it reaches the threshold.
         if (failure.refused && message.bypassed == null && message.entries.size() == 1) {
-            QueuedAlarm only = message.entries.get(0);
+            QueuedAlarm only = message.entries.getFirst();
             if (only.parked) {
                 consecutiveFailures = 0;
                 delayMillis = receiver.format().minIntervalMillis;

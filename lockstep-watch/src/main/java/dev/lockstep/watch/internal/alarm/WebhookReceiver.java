@@ -69,8 +69,7 @@ public final class WebhookReceiver implements AlarmReceiver {
     }
 
     /**
-     * The receiver of {@code --alarm-url}. For compatibility it ignores the proxy variables, since the proxy may be unable to reach the
-     * URL.
+     * The receiver of {@code --alarm-url}. It ignores the proxy variables, since the proxy may be unable to reach the URL.
      */
     public static WebhookReceiver plain(String url) {
         return new WebhookReceiver(AlarmFormat.JSON, () -> url, null, List.of(), Map.of());
@@ -195,13 +194,15 @@ public final class WebhookReceiver implements AlarmReceiver {
         }
         post(target, format.request(target.uri, target.secret, alarms, nowMillis));
         // Resolve the incident that a test alarm has opened.
-        if (format == AlarmFormat.PAGERDUTY && alarms.get(0).finding().code().equals(Alarm.TEST)) {
+        if (format == AlarmFormat.PAGERDUTY
+                && alarms.getFirst().finding().code().equals(Alarm.TEST)) {
             try {
                 post(
                         target,
                         new AlarmFormat.Request(
                                 target.uri,
-                                AlarmFormat.forPagerDuty(alarms.get(0), Objects.requireNonNull(target.secret), true)));
+                                AlarmFormat.forPagerDuty(
+                                        alarms.getFirst(), Objects.requireNonNull(target.secret), true)));
             } catch (DeliveryException e) {
                 throw DeliveryException.refused(Message.of("watch.delivery.test-unresolved", e.localizableMessage()));
             }

@@ -16,7 +16,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An active {@link Finding} (a detected problem), with the time since which it has been active. Serialized as JSON.
+ * An active {@link Finding}, with the time since which it has been active. Serialized as JSON.
  *
  * @param code the rule that found it, such as {@code replica-down}
  * @param severity {@code note}, {@code warn} or {@code error}
@@ -49,20 +49,6 @@ public record Issue(
         Json.requireFields(code, where, seen, matters, cure, since, levelOf(severity));
     }
 
-    /** An issue whose texts cannot be translated. */
-    public Issue(
-            String code,
-            String severity,
-            String where,
-            @Nullable String shard,
-            @Nullable String server,
-            String seen,
-            String matters,
-            String cure,
-            Instant since) {
-        this(code, severity, where, shard, server, seen, matters, cure, since, false, null, null, null, null);
-    }
-
     /** Converts findings to issues, one per identity. An issue that is also in {@code before} keeps its start time. */
     public static List<Issue> fromFindings(List<Issue> before, List<Finding> findings, long nowMillis) {
         Map<List<String>, Instant> since = new LinkedHashMap<>();
@@ -70,7 +56,7 @@ public record Issue(
         Map<List<String>, List<Issue>> groups = new LinkedHashMap<>();
         for (Finding finding : findings) {
             Issue fresh = of(finding, Instant.ofEpochMilli(nowMillis));
-            groups.computeIfAbsent(fresh.identity(), identity -> new ArrayList<>())
+            groups.computeIfAbsent(fresh.identity(), _ -> new ArrayList<>())
                     .add(of(finding, since.getOrDefault(fresh.identity(), fresh.since)));
         }
         return worstFirst(groups.values().stream().map(Issue::merge).toList());
@@ -96,7 +82,7 @@ public record Issue(
 
     /** One rule may find several things at one server, such as two settings that differ. */
     private static Issue merge(List<Issue> group) {
-        Issue first = group.get(0);
+        Issue first = group.getFirst();
         if (group.size() == 1) {
             return first;
         }

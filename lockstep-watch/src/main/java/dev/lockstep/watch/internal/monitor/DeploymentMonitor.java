@@ -48,9 +48,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Monitors one Redis deployment: turns each topology update into node states, lag measurements and events, and records them in its {@code
- * History}. It also merges its own findings (detected problems, called issues once they have a start time) with those of the "doctor", the
- * periodic health checks.
+ * Monitors one Redis deployment: turns each topology update into node states, lag measurements and events, and records them in its
+ * {@code History}. It also merges its own findings with those of the "doctor", the periodic health checks.
  *
  * <p>A "hidden" replica is visible only in its primary's INFO. Confined to the thread of {@code Watch}.
  */
@@ -138,7 +137,7 @@ public final class DeploymentMonitor {
     }
 
     private OffsetLog offsetLogOf(NodeAddress address) {
-        return offsetLogs.computeIfAbsent(address, first -> new OffsetLog());
+        return offsetLogs.computeIfAbsent(address, _ -> new OffsetLog());
     }
 
     /** Processes a topology, unless a newer one has been processed already. */
@@ -160,8 +159,7 @@ public final class DeploymentMonitor {
             names.add(shard.name());
             failoverDetectors
                     .computeIfAbsent(
-                            shard.name(),
-                            first -> new FailoverDetector(history, this::offsetLogOf, freezeDetectionMillis))
+                            shard.name(), _ -> new FailoverDetector(history, this::offsetLogOf, freezeDetectionMillis))
                     .update(shard, nowMillis);
             List<NodeState> nodes = shard.nodes()
                     .filter(Node::wasProbed)
@@ -205,7 +203,7 @@ public final class DeploymentMonitor {
                 || topology.shards().isEmpty()) {
             return;
         }
-        Shard shard = topology.shards().get(0);
+        Shard shard = topology.shards().getFirst();
         Node primary = shard.primary();
         ReplicationInfo info = primary == null || !primary.reachable() ? null : primary.info();
         if (primary == null || info == null || !data.isLoaded(shard)) {
@@ -367,12 +365,7 @@ public final class DeploymentMonitor {
         if (hidden.isPresent()) {
             HiddenReplica replica = hidden.get();
             return new NodeState(
-                    address,
-                    state,
-                    since,
-                    replica.lagBytes(),
-                    lagMillis(replica, primary),
-                    replica.explanationMessage());
+                    address, state, since, replica.lagBytes(), lagMillis(replica, primary), replica.explanation());
         }
         if (primary == null
                 || node.equals(primary)
@@ -505,7 +498,7 @@ public final class DeploymentMonitor {
 
     /** Sentences for the user: which client guarantees do not hold here, and which failovers cannot be detected. */
     private List<Message> limitations() {
-        List<Message> limitations = new ArrayList<>(Promises.describeMessages(topology.unkeptPromiseMessages()));
+        List<Message> limitations = new ArrayList<>(Promises.describe(topology.unkeptPromiseMessages()));
         if (topology.unkeptPromises().containsKey(Promise.LOSSES_REPORTED)) {
             boolean hasRunIds = topology.shards().stream().flatMap(Shard::nodes).anyMatch(node -> node.runId() != null);
             limitations.add(hasRunIds ? Message.of("watch.limit.run-id") : Message.of("watch.limit.no-run-id"));

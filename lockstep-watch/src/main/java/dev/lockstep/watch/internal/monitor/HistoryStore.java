@@ -36,7 +36,7 @@ public final class HistoryStore implements AutoCloseable {
     private static final int MAX_FILE_PREFIX_LENGTH = 40;
 
     /**
-     * The content of a file. It includes the active findings (detected problems), so that a restart does not repeat their alarms.
+     * The content of a file. It includes the active findings, so that a restart does not repeat their alarms.
      *
      * @param present the health checks' findings about the current state
      * @param setUp the health checks' findings about the configuration
@@ -114,7 +114,7 @@ public final class HistoryStore implements AutoCloseable {
         this.folder = folder;
         try {
             Path file = OwnerOnly.createDirectories(folder).toRealPath().resolve("lock");
-            lock = FolderLock.acquire(file, pid -> new IOException("in use by another lockstep watch process"));
+            lock = FolderLock.acquire(file, _ -> new IOException("in use by another lockstep watch process"));
         } catch (IOException e) {
             String reason = e instanceof FileAlreadyExistsException
                     ? "not a directory"
