@@ -54,10 +54,6 @@ public record BackupListing(
             boolean pinned,
             Instant momentTime,
             LossCandidate candidate) {
-        /** An incident whose moment is right before it. */
-        public Incident(Instant time, String what, String moment, long keys, boolean pinned) {
-            this(time, what, moment, keys, pinned, time, LossCandidate.LAST);
-        }
     }
 
     /**

@@ -45,25 +45,6 @@ public record BackupState(
         damageMessages = List.copyOf(damageMessages);
     }
 
-    /** Creates a state whose damage is the same text in all languages. */
-    public BackupState(
-            String deployment,
-            Optional<Instant> oldest,
-            Optional<Instant> latest,
-            List<BackupState.Moment> moments,
-            List<BackupState.Gap> gaps,
-            long bytes,
-            List<String> damage) {
-        this(
-                deployment,
-                oldest,
-                latest,
-                moments,
-                gaps,
-                bytes,
-                damage,
-                damage.stream().map(Message::verbatim).toList());
-    }
 
     /**
      * Returns why the latest moments lack the application's writes: the source is a server that the application no longer uses, has

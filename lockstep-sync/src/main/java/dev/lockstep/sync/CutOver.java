@@ -21,8 +21,4 @@ public record CutOver(
         openAfterRestart = List.copyOf(openAfterRestart);
     }
 
-    /** A cut-over that has not closed its source. */
-    public CutOver(boolean done, Duration paused, Duration held) {
-        this(done, paused, held, false, List.of());
-    }
 }

@@ -22,31 +22,27 @@ public record Preflight(List<Finding> findings) {
     /**
      * One finding.
      *
-     * @param seen what was observed, and why it matters
+     * @param message what was observed, and why it matters
      * @param advice what to do; empty if nothing has to be done
      * @param unchecked whether the check could not be completed; the copy may still fail for that reason
      */
-    public record Finding(Weight weight, String seen, String advice, boolean unchecked) {
+    public record Finding(Weight weight, String message, String advice, boolean unchecked) {
 
         /** The result of a check that was made. */
-        public Finding(Weight weight, String seen, String advice) {
-            this(weight, seen, advice, false);
+        public Finding(Weight weight, String message, String advice) {
+            this(weight, message, advice, false);
         }
 
-        /** Same as {@link #seen()}. */
-        public String message() {
-            return seen;
-        }
 
         /** The warning of a check that could not be made. */
-        public static Finding unchecked(String seen, String advice) {
-            return new Finding(Weight.WARNING, seen, advice, true);
+        public static Finding unchecked(String message, String advice) {
+            return new Finding(Weight.WARNING, message, advice, true);
         }
 
-        /** What was seen, followed by the advice. */
+        /** The message, followed by the advice. */
         @Override
         public String toString() {
-            return advice.isEmpty() ? seen : seen + ". " + advice;
+            return advice.isEmpty() ? message : message + ". " + advice;
         }
     }
 

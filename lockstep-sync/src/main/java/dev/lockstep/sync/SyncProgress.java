@@ -43,9 +43,9 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
      * @param written the source's last known replication offset
      * @param units the commands and transactions applied since the start
      * @param lagMillis the age of the oldest write that the source's primary has and the target lacks
-     * @param trouble a message that says what stalls the copy or keeps it from becoming live; empty if nothing does
-     * @param isOnlyDelayed whether writes are still being applied, so that {@code trouble} only explains why the copy is not live yet
-     * @param problemMessage <b>Internal:</b> {@code trouble} in a form that can be translated
+     * @param problem a message that says what stalls the copy or keeps it from becoming live; empty if nothing does
+     * @param isOnlyDelayed whether writes are still being applied, so that {@code problem} only explains why the copy is not live yet
+     * @param problemMessage <b>Internal:</b> {@code problem} in a form that can be translated
      * @param awaitsSnapshot whether the shard, in the phase {@code CONNECTING}, is connected and waits for the source's snapshot
      */
     public record Lane(
@@ -58,92 +58,18 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
             long written,
             long units,
             long lagMillis,
-            String trouble,
+            String problem,
             boolean isOnlyDelayed,
             Message problemMessage,
             boolean awaitsSnapshot) {
 
-        /** Creates an entry with {@code awaitsSnapshot} set to false. */
-        public Lane(
-                String shard,
-                Phase phase,
-                long snapshotBytes,
-                long snapshotTotal,
-                long keys,
-                long applied,
-                long written,
-                long units,
-                long lagMillis,
-                String trouble,
-                boolean isOnlyDelayed,
-                Message problemMessage) {
-            this(
-                    shard,
-                    phase,
-                    snapshotBytes,
-                    snapshotTotal,
-                    keys,
-                    applied,
-                    written,
-                    units,
-                    lagMillis,
-                    trouble,
-                    isOnlyDelayed,
-                    problemMessage,
-                    false);
-        }
 
-        /** Creates an entry whose problem is the same text in all languages. */
-        public Lane(
-                String shard,
-                Phase phase,
-                long snapshotBytes,
-                long snapshotTotal,
-                long keys,
-                long applied,
-                long written,
-                long units,
-                long lagMillis,
-                String trouble,
-                boolean isOnlyDelayed) {
-            this(
-                    shard,
-                    phase,
-                    snapshotBytes,
-                    snapshotTotal,
-                    keys,
-                    applied,
-                    written,
-                    units,
-                    lagMillis,
-                    trouble,
-                    isOnlyDelayed,
-                    Message.verbatim(trouble));
-        }
 
-        /** Creates an entry with {@code isOnlyDelayed} set to false. */
-        public Lane(
-                String shard,
-                Phase phase,
-                long snapshotBytes,
-                long snapshotTotal,
-                long keys,
-                long applied,
-                long written,
-                long units,
-                long lagMillis,
-                String trouble) {
-            this(shard, phase, snapshotBytes, snapshotTotal, keys, applied, written, units, lagMillis, trouble, false);
-        }
 
-        /** Same as {@link #trouble()}. */
-        public String problem() {
-            return trouble;
-        }
 
         /** Whether the copy makes no progress, for the reason that {@link #problem} gives. */
         public boolean isHindered() {
-            return !trouble.isEmpty() && !isOnlyDelayed;
+            return !problem.isEmpty() && !isOnlyDelayed;
         }
 
         /** How many bytes of the stream the target does not hold yet; of no meaning before the full copy is done. */
@@ -153,7 +79,7 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
 
         /** Whether the shard is live, with no lag and no problem. */
         boolean isInStep() {
-            return phase == Phase.LIVE && lagBytes() == 0 && trouble.isEmpty();
+            return phase == Phase.LIVE && lagBytes() == 0 && problem.isEmpty();
         }
     }
 

@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.topology.Message;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
 import java.util.List;
@@ -12,13 +13,12 @@ class SyncMetersTest {
 
     private static SyncProgress.Lane lane(
             SyncProgress.Phase phase, long applied, long written, long lag, String problem) {
-        return new SyncProgress.Lane("shard", phase, 10, 10, 7, applied, written, 3, lag, problem);
+        return new SyncProgress.Lane("shard", phase, 10, 10, 7, applied, written, 3, lag, problem, false, Message.verbatim(problem), false);
     }
 
     @Test
     void aCopyThatIsOnlySlowIsNotHindered() {
-        SyncProgress.Lane slow = new SyncProgress.Lane(
-                "shard", SyncProgress.Phase.CATCH_UP, 10, 10, 7, 50, 80, 3, 200, "too slow", true);
+        SyncProgress.Lane slow = new SyncProgress.Lane("shard", SyncProgress.Phase.CATCH_UP, 10, 10, 7, 50, 80, 3, 200, "too slow", true, Message.verbatim("too slow"), false);
         SimpleMeterRegistry registry = new SimpleMeterRegistry();
         SyncMeters meters = new SyncMeters(() -> new SyncProgress(Duration.ZERO, List.of(slow)));
         meters.bindTo(registry);

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.SyncProgress.Phase;
+import dev.lockstep.topology.Message;
 import java.time.Duration;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -11,7 +12,7 @@ import org.junit.jupiter.api.Test;
 class CopierStateTest {
 
     private static SyncProgress.Lane lane(Phase phase, long done, long total, String problem) {
-        return new SyncProgress.Lane("shard", phase, done, total, done, 100, 130, 5, done, problem);
+        return new SyncProgress.Lane("shard", phase, done, total, done, 100, 130, 5, done, problem, false, Message.verbatim(problem), false);
     }
 
     @Test

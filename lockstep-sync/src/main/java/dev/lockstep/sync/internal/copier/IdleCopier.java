@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.copier;
 
 import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.topology.Message;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.BooleanSupplier;
@@ -11,7 +12,7 @@ public final class IdleCopier implements SourceCopier {
     @Override
     public List<SyncProgress.Lane> progress() {
         // One placeholder entry: live, with all counters at zero and no problem to report.
-        return List.of(new SyncProgress.Lane("no slots", SyncProgress.Phase.LIVE, 0, 0, 0, 0, 0, 0, 0, ""));
+        return List.of(new SyncProgress.Lane("no slots", SyncProgress.Phase.LIVE, 0, 0, 0, 0, 0, 0, 0, "", false, Message.EMPTY, false));
     }
 
     @Override

@@ -166,10 +166,7 @@ final class CutOverCoordinator implements CutOverTask {
                     return result;
                 }
                 case REPORT_UNEQUAL -> {
-                    return new CutOver(
-                            /* done= */ false,
-                            positions.isEmpty() ? Duration.ZERO : timeWithoutWrites(),
-                            Duration.ZERO);
+                    return new CutOver(/* done= */ false, positions.isEmpty() ? Duration.ZERO : timeWithoutWrites(), Duration.ZERO, false, List.of());
                 }
             }
         }

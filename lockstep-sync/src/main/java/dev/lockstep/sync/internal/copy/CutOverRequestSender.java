@@ -338,8 +338,7 @@ public final class CutOverRequestSender implements AutoCloseable {
                     + " Switch the application only if lockstep verify finds no differences. Otherwise, restart sync"
                     + " and follow its instructions");
         }
-        CutOver adjusted = new CutOver(
-                reported.done(), reported.paused().plus(age), reported.held().minus(age));
+        CutOver adjusted = new CutOver(reported.done(), reported.paused().plus(age), reported.held().minus(age), false, List.of());
         return status.withResult(new OrderedCutOver(result.source(), adjusted, result.verification()));
     }
 

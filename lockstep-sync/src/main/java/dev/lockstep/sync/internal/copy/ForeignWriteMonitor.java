@@ -99,7 +99,7 @@ final class ForeignWriteMonitor implements AutoCloseable {
                 && lanes.stream()
                         .allMatch(lane -> lane.phase() == SyncProgress.Phase.LIVE
                                 && lane.lagMillis() == 0
-                                && lane.trouble().isEmpty());
+                                && lane.problem().isEmpty());
         return isIdle
                 ? lanes.stream().mapToLong(lane -> lane.keys() + lane.units()).sum()
                 : null;

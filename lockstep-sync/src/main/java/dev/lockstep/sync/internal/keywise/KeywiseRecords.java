@@ -23,7 +23,7 @@ import java.util.TreeMap;
  */
 final class KeywiseRecords {
 
-    /* Each source shard gets a record in phase DIVERGED (cannot resume), so a later PSYNC copy, even of an older release, starts with a
+    /* Each source shard gets a record in phase DIVERGED (cannot resume), so a later PSYNC copy starts with a
      * full copy. The record holds the shard's replication ID, which is used to recognize the source after a restart and to detect cycles of
      * copies.
      *

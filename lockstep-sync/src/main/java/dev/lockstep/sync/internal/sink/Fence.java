@@ -39,7 +39,7 @@ public final class Fence {
     /** Tests whether CLIENT KILL is allowed: no connection has this id. */
     private static final RespCommand KILL_PROBE = kill(Long.toString(Long.MAX_VALUE));
 
-    /** Precedes the writer's number in a client name. A name without it belongs to an older release, which has no permits. */
+    /** Precedes the writer's number in a client name.  */
     private static final String WRITER_NUMBER_SEPARATOR = "/";
 
     private final TargetLease lease;
@@ -127,7 +127,7 @@ public final class Fence {
         if (!nodesWithoutKill.isEmpty()) {
             permits.revoke(currentWriter, this::isFormerWriter);
             if (!usesPermits && closedBefore.stream().anyMatch(TargetNodes::mayHaveRequestsInTransit)) {
-                warnOfLateWrites(nodesWithoutKill.get(0).connection(), "a connection that was lost");
+                warnOfLateWrites(nodesWithoutKill.getFirst().connection());
             }
         }
         closedBefore.forEach(unfencedClosedWriters::remove);
@@ -157,9 +157,7 @@ public final class Fence {
             showsNames |= ownName.equals(name);
             if (name != null && id != null && lease.isOfThisCopy(name) && isFormerWriter(name)) {
                 kills.add(kill(id));
-                if (!mayKill && !name.contains(WRITER_NUMBER_SEPARATOR)) {
-                    warnOfLateWrites(node, "connection '" + name + "', opened by an older Lockstep version");
-                }
+                
             }
         }
         if (mayKill) {
@@ -172,9 +170,9 @@ public final class Fence {
         return !openWriterNames.contains(writer) && !lease.membership().isOfOtherMember(writer);
     }
 
-    private void warnOfLateWrites(ServerConnection node, String connection) {
+    private void warnOfLateWrites(ServerConnection node) {
         warnings.accept("Target node " + node + " rejects CLIENT KILL, so it may still execute writes from "
-                + connection + ". These writes could overwrite newer data. Run lockstep verify once that connection"
+ + "a connection that was lost. These writes could overwrite newer data. Run lockstep verify once that connection"
                 + " has closed on the server");
     }
 

@@ -7,6 +7,7 @@ import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Baseline;
 import dev.lockstep.sync.internal.copy.CutOverDecision.Step;
 import dev.lockstep.sync.internal.copy.SourcePause.PrimaryPosition;
+import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import java.time.Duration;
 import java.util.List;
@@ -70,7 +71,7 @@ class CutOverDecisionTest {
     })
     void theTargetLacksNothingOnlyIfEachShardIsLiveAtItsOffset(
             String shard, SyncProgress.Phase phase, long applied, @Nullable String lacking) {
-        SyncProgress.Lane progress = new SyncProgress.Lane(shard, phase, 0, 0, 0, applied, applied, 0, 0, "");
+        SyncProgress.Lane progress = new SyncProgress.Lane(shard, phase, 0, 0, 0, applied, applied, 0, 0, "", false, Message.EMPTY, false);
         assertThat(CutOverDecision.describeBacklog(PAUSED, List.of(progress))).isEqualTo(lacking);
     }
 

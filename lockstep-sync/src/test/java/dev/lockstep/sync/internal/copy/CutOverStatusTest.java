@@ -23,7 +23,7 @@ class CutOverStatusTest {
 
     private static CutOverStatus done(Duration paused, Duration held) {
         return CutOverStatus.accepted("id")
-                .withResult(new OrderedCutOver("redis://a", new CutOver(true, paused, held), FOUND));
+                .withResult(new OrderedCutOver("redis://a", new CutOver(true, paused, held, false, List.of()), FOUND));
     }
 
     @Test
