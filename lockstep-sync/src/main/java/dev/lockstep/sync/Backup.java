@@ -183,7 +183,7 @@ public final class Backup {
         try {
             Retention.release(BackupFolder.open(folder), name);
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         } catch (IOException e) {
             throw new SyncException(
                     "Cannot unpin '" + name + "' in the backup " + folder + ": " + FileText.describeWithPath(e), e);

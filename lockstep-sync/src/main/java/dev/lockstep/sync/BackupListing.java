@@ -123,7 +123,7 @@ public record BackupListing(
                                     Optional.ofNullable(status.failingSince()),
                                     status.failure())));
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
     }
 }

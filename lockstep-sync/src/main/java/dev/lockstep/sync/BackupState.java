@@ -87,7 +87,7 @@ public record BackupState(
         try {
             return BackupFolder.open(folder).state();
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
     }
 }

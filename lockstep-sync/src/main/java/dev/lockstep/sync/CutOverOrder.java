@@ -79,7 +79,7 @@ public final class CutOverOrder {
         } catch (RetryLaterException e) {
             throw new SyncException("Cannot reopen the source: " + e.getMessage() + ". Try again", e);
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
     }
 
@@ -181,7 +181,7 @@ public final class CutOverOrder {
                         new CutOverRequestSender(access, metadataKeys, listener, System::nanoTime)) {
             return sender.send(UUID.randomUUID().toString(), options);
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
     }
 }

@@ -107,7 +107,7 @@ public final class Promotion {
                             System::currentTimeMillis)
                     .run();
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
     }
 }

@@ -121,7 +121,7 @@ public final class Restore {
                 BackupFolder backup = BackupFolder.open(folder);
                 return new Restore(new RestoreSource(backup, new MomentSelector(backup, salvages).select(choice)));
             } catch (OperatorNeededException e) {
-                throw e.toApiException();
+                throw SyncException.from(e);
             }
         }
     }

@@ -78,7 +78,7 @@ public final class Sync implements AutoCloseable {
                 ServerAccess target = CheckRetrier.open(settings.target(), threads, "target")) {
             return new DryRun(source, target, settings.options(), System::nanoTime, System::currentTimeMillis).run();
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
     }
 

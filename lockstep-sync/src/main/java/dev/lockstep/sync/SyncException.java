@@ -38,6 +38,30 @@ public final class SyncException extends RuntimeException implements Message.Car
     }
 
     /**
+     * <b>Internal:</b> A failure as the API throws it.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public static SyncException from(OperatorNeededException failure) {
+        // The constructor sets sourceLostData from the type of the cause.
+        SyncException exception = of(
+                failure.localizableMessage(), failure instanceof SourceLostDataException ? failure : failure.getCause());
+        exception.setStackTrace(failure.getStackTrace());
+        return exception;
+    }
+
+    /**
+     * <b>Internal:</b> Any failure as the API throws it.
+     *
+     * @hidden
+     */
+    @SuppressWarnings("InvalidBlockTag")
+    public static RuntimeException translate(RuntimeException failure) {
+        return failure instanceof OperatorNeededException internal ? from(internal) : failure;
+    }
+
+    /**
      * <b>Internal:</b> The message in a form that can be translated.
      *
      * @hidden
@@ -66,7 +90,7 @@ public final class SyncException extends RuntimeException implements Message.Car
 
     /** Translates an internal startup failure into the exception that users see. */
     static RuntimeException fromStartupFailure(RuntimeException failure) {
-        RuntimeException translated = OperatorNeededException.toApiException(failure);
+        RuntimeException translated = translate(failure);
         if (translated instanceof SyncException syncException) {
             syncException.serverWasNotReady = syncException.getCause() instanceof RetryLaterException;
         }

@@ -8,6 +8,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.sink.MemberKeys;
 import dev.lockstep.sync.verify.Difference;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
@@ -222,7 +223,7 @@ class CutOverOrderIT {
                 await().atMost(BOUND).until(() -> sync.progress().lanes().get(0).phase() != SyncProgress.Phase.LIVE);
 
                 Runnable hang = () -> {
-                    String request = MetadataKeys.UNNAMED.cutOverRequestKey(Member.ONLY);
+                    String request = new MemberKeys(MetadataKeys.UNNAMED, Member.ONLY).cutOverRequestKey();
                     await().atMost(BOUND).until(() -> (Long) target.primary().command("PTTL", request) < 2_000);
                     replica.command("CLIENT", "UNPAUSE");
                     await().atMost(BOUND)

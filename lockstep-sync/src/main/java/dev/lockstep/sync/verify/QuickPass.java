@@ -3,7 +3,6 @@ package dev.lockstep.sync.verify;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyMapping;
 import dev.lockstep.sync.verify.QuickReader.Read;
-import dev.lockstep.sync.verify.VerifyRun.DatabasePair;
 import io.lettuce.core.RedisException;
 import java.util.ArrayList;
 import java.util.HashMap;

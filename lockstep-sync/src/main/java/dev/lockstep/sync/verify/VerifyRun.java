@@ -124,8 +124,6 @@ final class VerifyRun implements AutoCloseable {
         }
     }
 
-    /** A database of the source and the one of the target that it is compared with, by their numbers. */
-    record DatabasePair(int source, int target) {}
 
     /** Takes the keys that seem to differ, so that the caller can judge them later. */
     @FunctionalInterface

@@ -3,7 +3,6 @@ package dev.lockstep.sync.verify;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMapping;
 import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.verify.VerifyRun.DatabasePair;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;

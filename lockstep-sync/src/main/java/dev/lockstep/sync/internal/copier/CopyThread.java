@@ -96,7 +96,7 @@ public abstract class CopyThread {
      */
     protected void onExit(@Nullable RuntimeException cause) {
         if (cause != null) {
-            RuntimeException forUser = OperatorNeededException.toApiException(cause);
+            RuntimeException forUser = SyncException.translate(cause);
             failure = forUser;
             shardProgress().forEach(shard -> shard.onFatalFailure(forUser));
         }

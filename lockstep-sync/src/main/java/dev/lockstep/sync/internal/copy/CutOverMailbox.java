@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ShardNodes;
+import dev.lockstep.sync.internal.sink.MemberKeys;
 import dev.lockstep.topology.Node;
 import java.io.IOException;
 import java.io.StringReader;
@@ -43,8 +44,8 @@ final class CutOverMailbox implements AutoCloseable {
     /** @param member the process that receives the requests, if several share the copy */
     CutOverMailbox(ServerAccess target, MetadataKeys metadataKeys, Member member) {
         this.target = target;
-        this.requestKey = metadataKeys.cutOverRequestKey(member);
-        this.statusKey = metadataKeys.cutOverStatusKey(member);
+        this.requestKey = new MemberKeys(metadataKeys, member).cutOverRequestKey();
+        this.statusKey = new MemberKeys(metadataKeys, member).cutOverStatusKey();
     }
 
     /** The connection to the primary that has the keys. After an exception, call {@link #close} to get a new one. */

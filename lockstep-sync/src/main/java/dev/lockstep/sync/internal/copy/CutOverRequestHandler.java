@@ -13,6 +13,7 @@ import dev.lockstep.sync.internal.promotion.DrainStatus;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.IncrementalProof;
+import dev.lockstep.sync.internal.sink.MemberKeys;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.TopologyException;
 import java.time.Duration;
@@ -104,7 +105,7 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
             checks.requirePossible(pauses, options.leavesSourceOpen());
             checks.requireComparisonPermissions(incrementalProof.sourceLogin(), incrementalProof.targetLogin());
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
         if (!pauses) {
             listener.step("Writes on the source " + (options.mayPause() ? "cannot be paused" : "will not be paused")
@@ -158,7 +159,7 @@ record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, 
                         copy.source().detectionTime(),
                         copy.copier().backlog(),
                         CutOverProgress.describe(copy.progress()))
-                .write(metadataNode, context.metadataKeys().drainStatusKey(context.options().member));
+                .write(metadataNode, new MemberKeys(context.metadataKeys(), context.options().member).drainStatusKey());
         return true;
     }
 

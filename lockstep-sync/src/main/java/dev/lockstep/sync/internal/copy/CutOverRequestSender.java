@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.sink.CopyRegistry;
 import dev.lockstep.sync.internal.sink.CutOverMark;
+import dev.lockstep.sync.internal.sink.MemberKeys;
 import dev.lockstep.sync.internal.sink.SlotAssignment;
 import java.time.Duration;
 import java.util.List;
@@ -179,7 +180,7 @@ public final class CutOverRequestSender implements AutoCloseable {
 
     private @Nullable String readLeaseOwner(Member member) throws RetryLaterException, InterruptedException {
         return mailbox.connection()
-                .call("GET", metadataKeys.leaseOwnerKey(member))
+                .call("GET", new MemberKeys(metadataKeys, member).leaseOwnerKey())
                 .string();
     }
 

@@ -330,7 +330,7 @@ public final class RunningCopy implements AutoCloseable {
             done = result.done();
             return result;
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         } finally {
             if (done) {
                 context.lease().pin().onHandedOver(start);
@@ -387,7 +387,7 @@ public final class RunningCopy implements AutoCloseable {
             }
             copier.throwIfFailed();
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
         String reason = endReason;
         if (reason != null) {

@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.failure;
 
-import dev.lockstep.sync.SyncException;
 import dev.lockstep.topology.Message;
 import org.jspecify.annotations.Nullable;
 
@@ -49,19 +48,7 @@ public sealed class OperatorNeededException extends RuntimeException implements 
         return reason;
     }
 
-    /** This failure as the API throws it. */
-    public SyncException toApiException() {
-        // SyncException sets its sourceLostData flag from the type of the cause.
-        SyncException exception =
-                SyncException.of(message, this instanceof SourceLostDataException ? this : getCause());
-        exception.setStackTrace(getStackTrace());
-        return exception;
-    }
 
-    /** Any failure as the API throws it. */
-    public static RuntimeException toApiException(RuntimeException failure) {
-        return failure instanceof OperatorNeededException internal ? internal.toApiException() : failure;
-    }
 
     @Override
     public Message localizableMessage() {

@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.key;
 
-import dev.lockstep.sync.Member;
 import dev.lockstep.topology.internal.CutOverMarks;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -74,22 +73,9 @@ public record MetadataKeys(String name) {
         return checkpointKey(0) + ":members";
     }
 
-    public String leaseOwnerKey(Member member) {
-        return leaseOwnerKey() + (member.isOnly() ? "" : ":" + member.index());
-    }
 
-    public String leaseEpochKey(Member member) {
-        return leaseEpochKey() + (member.isOnly() ? "" : ":" + member.index());
-    }
 
-    /** The key through which a member receives a cut-over request. The operator's request goes to member 0, or to the only process. */
-    public String cutOverRequestKey(Member member) {
-        return checkpointKey(0) + ":order" + (member.index() == 0 ? "" : ":" + member.index());
-    }
 
-    public String cutOverStatusKey(Member member) {
-        return checkpointKey(0) + ":report" + (member.index() == 0 ? "" : ":" + member.index());
-    }
 
     /** The hash of completed cut-overs, shared by all copies. It keeps a restarted copy from overwriting the target. */
     public static String cutOverMarksKey() {
@@ -101,9 +87,6 @@ public record MetadataKeys(String name) {
         return checkpointKey(0) + ":drain";
     }
 
-    public String drainStatusKey(Member member) {
-        return leaseOwnerKey(member) + ":status";
-    }
 
     /** The hash with the report of a promotion. */
     public String promotionKey() {

@@ -4,6 +4,7 @@ import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
 import dev.lockstep.sync.FolderCheck;
 import dev.lockstep.sync.LoadListener;
+import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.KnownLosses;
 import dev.lockstep.sync.internal.archive.MomentSelector;
@@ -44,7 +45,7 @@ public final class FolderChecker {
         try {
             return BackupFolder.isBackup(path) ? checkBackup(BackupFolder.open(path)) : checkServers(path);
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
     }
 

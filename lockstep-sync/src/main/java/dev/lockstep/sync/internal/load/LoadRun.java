@@ -86,7 +86,7 @@ public final class LoadRun {
             }
             return checkAndLoad(files, access, writesData);
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         } finally {
             reporter.flushWarnings();
         }

@@ -47,7 +47,7 @@ public record RestoreSource(BackupFolder backup, RestorePoint point) implements 
                             (shard, progress) -> AofFolderWriter.writeShard(
                                     shard, tempFolder, names.get(files.servers().indexOf(shard)), progress)));
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
     }
 }

@@ -18,6 +18,7 @@ import dev.lockstep.sync.internal.server.WriteBlock;
 import dev.lockstep.sync.internal.sink.CopyContext;
 import dev.lockstep.sync.internal.sink.CopyOptions;
 import dev.lockstep.sync.internal.sink.CopyRecord;
+import dev.lockstep.sync.internal.sink.MemberKeys;
 import dev.lockstep.sync.internal.sink.Membership;
 import dev.lockstep.sync.internal.source.ChangeDetection;
 import dev.lockstep.sync.internal.source.PsyncSupport;
@@ -122,7 +123,7 @@ public final class DryRun {
             try (ServerConnection probe = target.probe(node)) {
                 // The first primary owns slot 0, which has the copy's records and lease.
                 if (targets.isEmpty()) {
-                    leaseHolder = probe.callOrError("GET", metadataKeys().leaseOwnerKey(options.member))
+                    leaseHolder = probe.callOrError("GET", new MemberKeys(metadataKeys(), options.member).leaseOwnerKey())
                             .string();
                     memberConflicts = memberConflicts(probe, sourceSide.isSourceOf(targetSide.storedRecord()));
                     storedCopy = storedCopy(probe, storedRecord);

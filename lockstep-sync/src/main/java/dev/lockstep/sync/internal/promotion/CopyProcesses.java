@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.sink.LeaseKeeper;
+import dev.lockstep.sync.internal.sink.MemberKeys;
 import dev.lockstep.sync.internal.sink.SlotAssignment;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -144,8 +145,8 @@ final class CopyProcesses implements AutoCloseable {
     private void pollOnce(DrainRequest request) throws RetryLaterException, InterruptedException {
         List<RespCommand> reads = new ArrayList<>();
         for (Member member : members) {
-            reads.add(RespCommand.of("GET", keys.leaseOwnerKey(member)));
-            reads.add(RespCommand.of("GET", keys.drainStatusKey(member)));
+            reads.add(RespCommand.of("GET", new MemberKeys(keys, member).leaseOwnerKey()));
+            reads.add(RespCommand.of("GET", new MemberKeys(keys, member).drainStatusKey()));
         }
         List<Reply> replies = node.callInDatabase(0, reads, error -> false);
         statuses.clear();
@@ -226,7 +227,7 @@ final class CopyProcesses implements AutoCloseable {
             return;
         }
         List<String> delete = new ArrayList<>(List.of("DEL", keys.drainRequestKey()));
-        members.forEach(member -> delete.add(keys.drainStatusKey(member)));
+        members.forEach(member -> delete.add(new MemberKeys(keys, member).drainStatusKey()));
         try {
             if (lastRequest == DrainRequest.DRAIN || DrainRequest.read(node, keys) != DrainRequest.DRAIN) {
                 node.call(delete.toArray(String[]::new));

@@ -85,7 +85,7 @@ public final class CopyLiveness {
                 writers.add(new Writer(
                         metadataKeys,
                         member,
-                        node.call("PTTL", metadataKeys.leaseOwnerKey(member)).number(0)
+                        node.call("PTTL", new MemberKeys(metadataKeys, member).leaseOwnerKey()).number(0)
                                 > LeaseRenewalDetector.LEASE_MILLIS / 2));
             }
         }

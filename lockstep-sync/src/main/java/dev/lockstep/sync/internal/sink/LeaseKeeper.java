@@ -76,7 +76,7 @@ public final class LeaseKeeper implements AutoCloseable {
         // The servers' IDs let a later renewal recognise the target, even if the lease key is lost.
         context.lease().renewAndTrackServers(node);
         // Dumps a key that acquiring the lease has just written, as a sample of the target's DUMP format.
-        byte[] samplePayload = node.call("DUMP", context.metadataKeys().leaseEpochKey(context.options().member))
+        byte[] samplePayload = node.call("DUMP", new MemberKeys(context.metadataKeys(), context.options().member).leaseEpochKey())
                 .bytes();
         if (samplePayload == null) {
             throw new RetryLaterException(Message.of("sync.target.lease-vanished"));

@@ -159,7 +159,7 @@ public final class Membership {
         assignment
                 .members()
                 .forEach(member -> arguments.addAll(
-                        List.of(metadataKeys.leaseOwnerKey(member), metadataKeys.leaseEpochKey(member))));
+                        List.of(new MemberKeys(metadataKeys, member).leaseOwnerKey(), new MemberKeys(metadataKeys, member).leaseEpochKey())));
         return RespCommand.of(arguments.toArray(String[]::new));
     }
 
@@ -172,14 +172,14 @@ public final class Membership {
             List<Reply> ttlReplies = node.callInDatabase(
                     0,
                     members.stream()
-                            .map(member -> RespCommand.of("PTTL", metadataKeys.leaseOwnerKey(member)))
+                            .map(member -> RespCommand.of("PTTL", new MemberKeys(metadataKeys, member).leaseOwnerKey()))
                             .toList(),
                     error -> false);
             boolean isHeld = false;
             for (int i = 0; i < members.size(); i++) {
                 long millisLeft = ttlReplies.get(i).number(0);
                 if (renewalDetectors.get(i).isRenewed(millisLeft)) {
-                    String holder = node.call("GET", metadataKeys.leaseOwnerKey(members.get(i)))
+                    String holder = node.call("GET", new MemberKeys(metadataKeys, members.get(i)).leaseOwnerKey())
                             .string();
                     throw new OperatorNeededException(conflictMessage(assignment, String.valueOf(holder), options));
                 }
@@ -205,7 +205,7 @@ public final class Membership {
             return null;
         }
         for (Member member : assignment.members()) {
-            String holder = node.call("GET", metadataKeys.leaseOwnerKey(member)).string();
+            String holder = node.call("GET", new MemberKeys(metadataKeys, member).leaseOwnerKey()).string();
             if (holder != null) {
                 return conflictMessage(assignment, holder, options);
             }

@@ -78,7 +78,7 @@ public record TargetIdentity(Set<String> ids) {
                         Stream.of(Member.ONLY),
                         IntStream.range(0, memberCount).mapToObj(index -> new Member(index, memberCount)))
                 .distinct()
-                .forEach(member -> commands.add(RespCommand.of("GET", keys.leaseEpochKey(member))));
+                .forEach(member -> commands.add(RespCommand.of("GET", new MemberKeys(keys, member).leaseEpochKey())));
         List<Reply> replies = node.callInDatabase(0, commands, error -> false);
         Set<String> all = new HashSet<>(ids);
         CopyRegistry.Listing listing = CopyRegistry.Listing.of(replies.get(0), null);

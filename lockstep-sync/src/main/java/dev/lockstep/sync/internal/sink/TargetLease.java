@@ -74,8 +74,8 @@ public final class TargetLease {
         this.metadataKeys = registry.metadataKeys();
         this.instanceId = Long.toHexString(new SecureRandom().nextLong());
         this.membership = new Membership(options);
-        this.leaseKey = metadataKeys.leaseOwnerKey(options.member);
-        this.epochKey = metadataKeys.leaseEpochKey(options.member);
+        this.leaseKey = new MemberKeys(metadataKeys, options.member).leaseOwnerKey();
+        this.epochKey = new MemberKeys(metadataKeys, options.member).leaseEpochKey();
         Member member = options.eventualMember();
         String label = member.isOnly() ? " (run " : MEMBER_LABEL + member + ", run ";
         this.owner = "process " + ProcessHandle.current().pid() + " on " + host()

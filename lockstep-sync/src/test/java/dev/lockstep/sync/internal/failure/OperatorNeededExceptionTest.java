@@ -10,11 +10,11 @@ class OperatorNeededExceptionTest {
 
     @Test
     void aLossOfDataIsAFlagAndNoCause() {
-        SyncException loss = new SourceLostDataException("lost").toApiException();
+        SyncException loss = SyncException.from(new SourceLostDataException("lost"));
         assertThat(loss).hasMessage("lost").hasNoCause();
         assertThat(loss.sourceLostData()).isTrue();
         assertThat(new SyncException("lost", loss).sourceLostData()).isTrue();
-        assertThat(new OperatorNeededException("other").toApiException().sourceLostData())
+        assertThat(SyncException.from(new OperatorNeededException("other")).sourceLostData())
                 .isFalse();
     }
 }
