@@ -25,6 +25,7 @@
     <module>lockstep-readthrough</module>
     <module>lockstep-spring-boot-starter</module>
     <module>lockstep-spring-boot-test</module>
+    <module>lockstep-format</module>
     <module>lockstep-sync</module>
     <module>lockstep-doctor</module>
     <module>lockstep-watch</module>
@@ -508,7 +509,7 @@
           <artifactId>maven-javadoc-plugin</artifactId>
           <version>3.12.0</version>
           <configuration>
-            <excludePackageNames>*.internal:*.internal.*:dev.lockstep.doctor:dev.lockstep.drill:dev.lockstep.proxy:dev.lockstep.watch</excludePackageNames>
+            <excludePackageNames>*.internal:*.internal.*:dev.lockstep.doctor:dev.lockstep.drill:dev.lockstep.format:dev.lockstep.proxy:dev.lockstep.watch</excludePackageNames>
             <!-- The pages of uses would also be made for hidden types. -->
             <use>false</use>
             <doclint>all,-missing</doclint>

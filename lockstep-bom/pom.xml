@@ -87,6 +87,11 @@
       </dependency>
       <dependency>
         <groupId>dev.lockstep</groupId>
+        <artifactId>lockstep-format</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.lockstep</groupId>
         <artifactId>lockstep-sync</artifactId>
         <version>${project.version}</version>
       </dependency>

@@ -24,6 +24,11 @@
     </dependency>
 
     <dependency>
+      <groupId>dev.lockstep</groupId>
+      <artifactId>lockstep-format</artifactId>
+    </dependency>
+
+    <dependency>
       <groupId>io.lettuce</groupId>
       <artifactId>lettuce-core</artifactId>
     </dependency>
@@ -42,6 +47,14 @@
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-local</artifactId>
+      <scope>test</scope>
+    </dependency>
+
+    <dependency>
+      <groupId>dev.lockstep</groupId>
+      <artifactId>lockstep-format</artifactId>
+      <version>${project.version}</version>
+      <type>test-jar</type>
       <scope>test</scope>
     </dependency>
 

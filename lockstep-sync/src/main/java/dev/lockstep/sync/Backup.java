@@ -1,16 +1,16 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.archive.BackupArchive;
-import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.MomentLog;
-import dev.lockstep.sync.internal.archive.Retention;
-import dev.lockstep.sync.internal.backup.BackupOptions;
-import dev.lockstep.sync.internal.backup.BackupSource;
-import dev.lockstep.sync.internal.backup.BackupSupervisor;
-import dev.lockstep.sync.internal.backup.ExactMoment;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.backup.archive.BackupArchive;
+import dev.lockstep.sync.internal.backup.archive.BackupFolder;
+import dev.lockstep.sync.internal.backup.archive.MomentLog;
+import dev.lockstep.sync.internal.backup.archive.Retention;
+import dev.lockstep.sync.internal.backup.recorder.BackupOptions;
+import dev.lockstep.sync.internal.backup.recorder.BackupSource;
+import dev.lockstep.sync.internal.backup.recorder.BackupSupervisor;
+import dev.lockstep.sync.internal.backup.recorder.ExactMoment;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.FileText;

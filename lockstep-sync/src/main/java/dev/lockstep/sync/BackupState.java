@@ -1,8 +1,8 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.StaleMarkerFile;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.backup.archive.BackupFolder;
+import dev.lockstep.sync.internal.backup.archive.StaleMarkerFile;
 import dev.lockstep.topology.Message;
 import java.nio.file.Path;
 import java.time.Instant;

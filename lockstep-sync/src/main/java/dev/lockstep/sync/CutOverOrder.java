@@ -1,12 +1,12 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.copy.CutOverRequest;
-import dev.lockstep.sync.internal.copy.CutOverRequestSender;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.key.MetadataKeys;
-import dev.lockstep.sync.internal.server.ServerAccess;
-import dev.lockstep.sync.internal.server.WriteBlock;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.copy.cutover.CutOverRequest;
+import dev.lockstep.sync.internal.copy.cutover.CutOverRequestSender;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.server.WriteBlock;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.NetworkThreads;

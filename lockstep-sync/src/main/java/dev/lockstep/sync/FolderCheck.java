@@ -1,6 +1,6 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.load.FolderChecker;
+import dev.lockstep.sync.internal.backup.load.FolderChecker;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.Optional;

@@ -1,9 +1,9 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.load.LoadOptions;
-import dev.lockstep.sync.internal.load.LoadRun;
-import dev.lockstep.sync.internal.load.LoadSource;
-import dev.lockstep.sync.internal.sink.CopyOptions;
+import dev.lockstep.sync.internal.backup.load.LoadOptions;
+import dev.lockstep.sync.internal.backup.load.LoadRun;
+import dev.lockstep.sync.internal.backup.load.LoadSource;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.util.List;

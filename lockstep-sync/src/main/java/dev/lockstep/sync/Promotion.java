@@ -1,11 +1,11 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.key.MetadataKeys;
-import dev.lockstep.sync.internal.promotion.PromotionRun;
-import dev.lockstep.sync.internal.promotion.PromotionRun.Options;
-import dev.lockstep.sync.internal.psync.PsyncSpoolReplay;
-import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.copy.promotion.PromotionRun;
+import dev.lockstep.sync.internal.copy.promotion.PromotionRun.Options;
+import dev.lockstep.sync.internal.copy.psync.PsyncSpoolReplay;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.NetworkThreads;
 import java.nio.file.Path;

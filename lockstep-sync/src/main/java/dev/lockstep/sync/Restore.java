@@ -1,10 +1,10 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.MomentSelector;
-import dev.lockstep.sync.internal.archive.RestorePoint;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.load.RestoreSource;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.backup.archive.BackupFolder;
+import dev.lockstep.sync.internal.backup.archive.MomentSelector;
+import dev.lockstep.sync.internal.backup.archive.RestorePoint;
+import dev.lockstep.sync.internal.backup.load.RestoreSource;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
 import java.nio.file.Path;

@@ -1,10 +1,10 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.copy.RunningCopy;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.preflight.CheckRetrier;
-import dev.lockstep.sync.internal.preflight.DryRun;
-import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
+import dev.lockstep.sync.internal.copy.preflight.CheckRetrier;
+import dev.lockstep.sync.internal.copy.preflight.DryRun;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;

@@ -1,8 +1,8 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.failure.SourceLostDataException;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.failure.SourceLostDataException;
 import dev.lockstep.topology.Message;
 import org.jspecify.annotations.Nullable;
 

@@ -1,11 +1,11 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.command.KeySelection;
-import dev.lockstep.sync.internal.key.KeyFilter;
-import dev.lockstep.sync.internal.key.KeyMapping;
-import dev.lockstep.sync.internal.key.MetadataKeys;
-import dev.lockstep.sync.internal.rdb.Loss;
-import dev.lockstep.sync.internal.sink.CopyOptions;
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.key.KeyFilter;
+import dev.lockstep.format.internal.key.KeyMapping;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.format.internal.rdb.Loss;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import java.nio.file.Path;

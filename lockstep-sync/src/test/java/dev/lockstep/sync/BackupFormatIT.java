@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.archive.MadeBackup;
+import dev.lockstep.sync.internal.backup.archive.MadeBackup;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;

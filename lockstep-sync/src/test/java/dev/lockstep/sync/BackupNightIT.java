@@ -3,12 +3,12 @@ package dev.lockstep.sync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.MadeBackup;
-import dev.lockstep.sync.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.backup.archive.BackupFolder;
+import dev.lockstep.sync.internal.backup.archive.MadeBackup;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;

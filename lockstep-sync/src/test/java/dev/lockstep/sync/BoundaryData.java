@@ -2,9 +2,9 @@ package dev.lockstep.sync;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.command.RespSocket;
 import dev.lockstep.local.LocalDeployment;
-import dev.lockstep.sync.internal.command.RespCommand;
-import dev.lockstep.sync.internal.command.RespSocket;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;

@@ -4,12 +4,12 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.command.RespSocket;
+import dev.lockstep.format.internal.key.KeyText;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.command.RespCommand;
-import dev.lockstep.sync.internal.command.RespSocket;
-import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.verify.Verify;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,16 +1,16 @@
 package dev.lockstep.sync;
 
-import static dev.lockstep.sync.internal.command.CommandText.words;
+import static dev.lockstep.format.internal.command.CommandText.words;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.format.internal.command.CommandText;
+import dev.lockstep.format.internal.command.KeyPositions;
+import dev.lockstep.format.internal.command.ReplicatedCommand;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.command.RespSocket;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.command.CommandText;
-import dev.lockstep.sync.internal.command.KeyPositions;
-import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.command.RespCommand;
-import dev.lockstep.sync.internal.command.RespSocket;
-import dev.lockstep.sync.internal.preflight.RequiredCommands;
+import dev.lockstep.sync.internal.copy.preflight.RequiredCommands;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;

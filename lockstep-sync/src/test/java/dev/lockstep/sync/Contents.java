@@ -2,10 +2,10 @@ package dev.lockstep.sync;
 
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
+import dev.lockstep.format.internal.command.RespSocket;
+import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.command.RespSocket;
-import dev.lockstep.sync.internal.key.MetadataKeys;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -3,12 +3,12 @@ package dev.lockstep.sync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.lockstep.format.internal.command.RespSocket;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.format.internal.key.SlotTags;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.command.RespSocket;
-import dev.lockstep.sync.internal.key.MetadataKeys;
-import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;

@@ -8,7 +8,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.server.CommandStats;
+import dev.lockstep.sync.internal.transfer.server.CommandStats;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;

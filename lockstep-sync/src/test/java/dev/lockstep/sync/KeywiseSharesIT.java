@@ -3,12 +3,12 @@ package dev.lockstep.sync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.format.internal.key.SlotTags;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.MetadataKeys;
-import dev.lockstep.sync.internal.key.SlotTags;
-import dev.lockstep.sync.internal.server.CommandStats;
+import dev.lockstep.sync.internal.transfer.server.CommandStats;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -3,14 +3,14 @@ package dev.lockstep.sync;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.lockstep.format.internal.command.Resp;
+import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.local.Link;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.command.Resp;
-import dev.lockstep.sync.internal.key.MetadataKeys;
-import dev.lockstep.sync.internal.sink.ExpiryGrace;
+import dev.lockstep.sync.internal.transfer.target.ExpiryGrace;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;

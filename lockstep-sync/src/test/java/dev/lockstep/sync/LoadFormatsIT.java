@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.parallel.ExecutionMode.SAME_THREAD;
 
+import dev.lockstep.format.internal.rdb.MadeFiles;
+import dev.lockstep.format.internal.rdb.MadeSnapshots;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedisExtension;
-import dev.lockstep.sync.internal.rdb.MadeFiles;
-import dev.lockstep.sync.internal.rdb.MadeSnapshots;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,11 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.SyncProgress.Phase;
-import dev.lockstep.sync.internal.key.MetadataKeys;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -2,11 +2,11 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assumptions.assumeThat;
 
+import dev.lockstep.format.internal.key.SlotTags;
 import dev.lockstep.local.AtomicMigration;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.SlotTags;
 import java.util.ArrayList;
 import java.util.List;
 

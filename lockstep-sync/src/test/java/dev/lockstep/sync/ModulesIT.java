@@ -3,10 +3,10 @@ package dev.lockstep.sync;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.format.internal.rdb.RdbBytes;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.rdb.RdbBytes;
-import dev.lockstep.sync.internal.source.Received;
+import dev.lockstep.sync.internal.transfer.source.Received;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;

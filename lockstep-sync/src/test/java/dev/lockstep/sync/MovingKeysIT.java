@@ -4,12 +4,12 @@ import static dev.lockstep.sync.MigratingCluster.key;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.local.SlotMove;
-import dev.lockstep.sync.internal.key.MetadataKeys;
-import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.InfoText;

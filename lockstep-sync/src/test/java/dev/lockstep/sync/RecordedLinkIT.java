@@ -7,9 +7,9 @@ import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.lockstep.format.internal.rdb.MadeSnapshots;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.rdb.MadeSnapshots;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;

@@ -1,7 +1,7 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.format.internal.key.SlotTags;
 import dev.lockstep.local.LocalDeployment;
-import dev.lockstep.sync.internal.key.SlotTags;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;

@@ -2,11 +2,11 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.MetadataKeys;
-import dev.lockstep.sync.internal.sink.ShardRecord;
+import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.topology.SlotRange;
 import java.nio.file.Path;
 import java.time.Duration;

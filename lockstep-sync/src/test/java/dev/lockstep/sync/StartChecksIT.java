@@ -10,7 +10,7 @@ import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.local.internal.log.LogLines;
-import dev.lockstep.sync.internal.preflight.CheckRetrier;
+import dev.lockstep.sync.internal.copy.preflight.CheckRetrier;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import java.nio.file.Path;

@@ -6,7 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.server.CommandStats;
+import dev.lockstep.sync.internal.transfer.server.CommandStats;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import io.lettuce.core.RedisClient;

@@ -5,13 +5,13 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.rdb.DumpPayload;
+import dev.lockstep.format.internal.rdb.Loss;
+import dev.lockstep.format.internal.rdb.RdbFormat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
-import dev.lockstep.sync.internal.rdb.DumpPayload;
-import dev.lockstep.sync.internal.rdb.Loss;
-import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import io.lettuce.core.RedisClient;

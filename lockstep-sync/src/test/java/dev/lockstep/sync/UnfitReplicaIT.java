@@ -119,7 +119,7 @@ class UnfitReplicaIT {
 
     @Test
     void withoutSentinelsTheCopyFollowsAPromotedReplicaAndWarnsOfItsUri() throws InterruptedException {
-        try (LogLines log = new LogLines("dev.lockstep.sync.internal.server.OutdatedUriWarner");
+        try (LogLines log = new LogLines("dev.lockstep.sync.internal.transfer.server.OutdatedUriWarner");
                 LocalDeployment source = LocalRedis.standalone().replicas(1).start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             LocalServer replica = filledReplica(source);

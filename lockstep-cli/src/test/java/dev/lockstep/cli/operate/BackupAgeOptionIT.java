@@ -7,7 +7,7 @@ import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.archive.StaleMarkerFile;
+import dev.lockstep.sync.internal.backup.archive.StaleMarkerFile;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Locale;

@@ -22,9 +22,9 @@ public enum Part {
     OWNER(8, Difference.Kind.PENDING);
 
     /** From 0 without gaps. */
-    final int index;
+    public final int index;
 
-    final Difference.Kind kind;
+    public final Difference.Kind kind;
 
     Part(int index, Difference.Kind kind) {
         this.index = index;

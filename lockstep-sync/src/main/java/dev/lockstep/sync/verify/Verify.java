@@ -1,11 +1,14 @@
 package dev.lockstep.sync.verify;
 
+import dev.lockstep.format.internal.key.KeyFilter;
+import dev.lockstep.format.internal.key.KeyMapping;
+import dev.lockstep.format.internal.rdb.Loss;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.key.KeyFilter;
-import dev.lockstep.sync.internal.key.KeyMapping;
-import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.internal.verify.live.LiveProof;
+import dev.lockstep.sync.internal.verify.run.VerifyRun;
+import dev.lockstep.sync.internal.verify.run.VerifySettings;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.TopologyException;

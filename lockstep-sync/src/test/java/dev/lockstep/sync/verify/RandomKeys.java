@@ -8,22 +8,22 @@ import java.util.Random;
 import java.util.stream.Collectors;
 
 /** Draws the commands that write keys to a source and a target. One key in ten differs in one detail. */
-final class RandomKeys {
+public final class RandomKeys {
 
     private static final List<String> TYPES = List.of("string", "list", "set", "zset", "hash", "stream");
 
     /** Around the lengths at which the quick pass changes its method. */
     private static final int[] LENGTHS = {1, 8, 44, 255, 256, 257, 1_000, 14_000, 16_383, 16_384, 16_385};
 
-    final List<Object[]> sourceCommands = new ArrayList<>();
-    final List<Object[]> targetCommands = new ArrayList<>();
+    public final List<Object[]> sourceCommands = new ArrayList<>();
+    public final List<Object[]> targetCommands = new ArrayList<>();
 
     private final Random random;
     private final long leastExpiryDifferenceMillis;
     private final boolean fieldsExpire;
 
     /** @param hasExactExpiry whether both sides have PEXPIRETIME */
-    RandomKeys(Random random, boolean hasExactExpiry, boolean fieldsExpire) {
+    public RandomKeys(Random random, boolean hasExactExpiry, boolean fieldsExpire) {
         this.random = random;
         this.leastExpiryDifferenceMillis = hasExactExpiry ? 1 : 60_000;
         this.fieldsExpire = fieldsExpire;
@@ -33,7 +33,7 @@ final class RandomKeys {
     private record Value(String type, String text, long expiry, long fieldExpiry) {}
 
     /** Adds a key, and returns how it differs. */
-    Optional<Kind> add(String key) {
+    public Optional<Kind> add(String key) {
         String type = random.nextInt(3) > 0 ? "string" : TYPES.get(random.nextInt(TYPES.size()));
         boolean hasFieldExpiry = fieldsExpire && type.equals("hash");
         Value value = new Value(type, text(), expiry(), hasFieldExpiry ? expiry() : 0);

@@ -24,7 +24,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.IntFunction;
 
 /** Commands for a deployment of any kind, each sent to the primary that has its key. */
-final class Writes implements AutoCloseable {
+public final class Writes implements AutoCloseable {
 
     private record Keyword(String text) implements ProtocolKeyword {
         @Override
@@ -47,11 +47,11 @@ final class Writes implements AutoCloseable {
 
     private final Map<LocalServer, StatefulRedisConnection<byte[], byte[]>> connections = new HashMap<>();
 
-    Writes(LocalDeployment servers) {
+    public Writes(LocalDeployment servers) {
         this(servers, 0);
     }
 
-    Writes(LocalDeployment servers, int database) {
+    public Writes(LocalDeployment servers, int database) {
         this.servers = servers;
         this.deployment = Deployment.parse(servers.uri()).toBuilder()
                 .connectTimeout(Duration.ofSeconds(5))
@@ -108,7 +108,7 @@ final class Writes implements AutoCloseable {
     }
 
     /** Many commands at once, without waiting for each. */
-    void pipeline(int count, IntFunction<Object[]> commands) {
+    public void pipeline(int count, IntFunction<Object[]> commands) {
         List<RedisFuture<?>> futures = new ArrayList<>();
         for (int i = 0; i < count; i++) {
             Object[] words = commands.apply(i);

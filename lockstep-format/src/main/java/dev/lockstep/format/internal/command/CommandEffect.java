@@ -1,0 +1,308 @@
+package dev.lockstep.format.internal.command;
+
+import static dev.lockstep.format.internal.command.Resp.ascii;
+
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.Plural;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What must be done at the target to reproduce one replicated command. The target may be sharded differently from the source, so one
+ * command can become several operations.
+ *
+ * <p>A pure value: it describes the operations, but not when, how often or over which connection they run.
+ */
+public sealed interface CommandEffect {
+
+    void accept(Visitor visitor) throws RetryLaterException, InterruptedException;
+
+    /** No method has a default, so a new kind of effect does not compile until every visitor handles it. */
+    interface Visitor {
+
+        void visit(CrossSlot effect);
+
+        void visit(SingleSlot effect);
+
+        void visit(Split effect);
+
+        void visit(SwapDatabases effect);
+
+        void visit(Framing effect);
+
+        void visit(SlotEvent effect);
+
+        void visit(NoOp effect);
+
+        void visit(Unknown effect) throws RetryLaterException, InterruptedException;
+
+        void visit(Refused effect);
+    }
+
+    /** Visits the kinds of {@link CrossSlot} effect. */
+    interface CrossSlotVisitor {
+        void visit(Relocation effect) throws RetryLaterException, InterruptedException;
+
+        void visit(Transfer effect) throws RetryLaterException, InterruptedException;
+
+        void visit(Computation effect) throws RetryLaterException, InterruptedException;
+
+        void visit(Flush effect) throws RetryLaterException, InterruptedException;
+
+        void visit(FlushSlots effect) throws RetryLaterException, InterruptedException;
+
+        void visit(Functions effect) throws RetryLaterException, InterruptedException;
+    }
+
+    /** An effect on several slots or on all, which no single transaction of the target can apply. */
+    sealed interface CrossSlot extends CommandEffect {
+
+        /** Null if the command names no keys, and so may concern every slot. */
+        default @Nullable KeyedCommand keyedCommand() {
+            return null;
+        }
+
+        void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException;
+
+        @Override
+        default void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
+
+    /** A command, and the slots of its keys. */
+    record KeyedCommand(RespCommand args, Set<Integer> slots) {}
+
+    /** One command on one slot. */
+    record SingleSlot(SlotCommand command) implements CommandEffect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
+
+    /** Commands on one slot each, in order. Commands on different slots are independent. */
+    record Split(List<SlotCommand> commands) implements CommandEffect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
+
+    /** The value and the expiry of {@link #from} go to {@link #to}, in another slot, and replace what is there. */
+    record Relocation(SlotKey from, SlotKey to, boolean keepsSource) implements CrossSlot {
+        @Override
+        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+
+        @Override
+        public KeyedCommand keyedCommand() {
+            return new KeyedCommand(from.args(), Set.of(from.slot(), to.slot()));
+        }
+    }
+
+    /** One element goes from a list or set to another, in another slot. */
+    record Transfer(RespCommand args, int fromSlot, int toSlot) implements CrossSlot {
+
+        public Transfer {
+            int minArgs = args.argEquals(0, "SMOVE") ? 4 : args.argEquals(0, "LMOVE") ? 5 : 3;
+            if (args.argCount() < minArgs) {
+                throw new IndexOutOfBoundsException(
+                        "Expected " + Plural.of(minArgs, "argument") + ", including the command name");
+            }
+        }
+
+        @Override
+        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+
+        @Override
+        public KeyedCommand keyedCommand() {
+            return new KeyedCommand(args, Set.of(fromSlot, toSlot));
+        }
+
+        /** The element of an SMOVE; null for a list, whose element {@link #peekCommand} reads. */
+        public byte @Nullable [] element() {
+            return isSet() ? args.bytes(3) : null;
+        }
+
+        /** The command that reads the list's element, or checks that the set has the member. */
+        public RespCommand peekCommand() {
+            return isSet()
+                    ? RespCommand.of(ascii("SISMEMBER"), args.bytes(1), args.bytes(3))
+                    : RespCommand.of(ascii("LINDEX"), args.bytes(1), ascii(popsLeft() ? "0" : "-1"));
+        }
+
+        /** The command that adds the element. It comes first, so the element is never missing. A set may have it already. */
+        public RespCommand addCommand(byte[] element) {
+            if (isSet()) {
+                return RespCommand.of(ascii("SADD"), args.bytes(2), element);
+            }
+            return RespCommand.of(ascii(pushesLeft() ? "LPUSH" : "RPUSH"), args.bytes(2), element);
+        }
+
+        /** The command that removes the element from its origin. */
+        public RespCommand removeCommand() {
+            return isSet()
+                    ? RespCommand.of(ascii("SREM"), args.bytes(1), args.bytes(3))
+                    : RespCommand.of(ascii(popsLeft() ? "LPOP" : "RPOP"), args.bytes(1));
+        }
+
+        private boolean isSet() {
+            return args.argEquals(0, "SMOVE");
+        }
+
+        private boolean popsLeft() {
+            return args.argEquals(0, "LMOVE") && args.argEquals(3, "LEFT"); // RPOPLPUSH takes right and puts left
+        }
+
+        private boolean pushesLeft() {
+            return !args.argEquals(0, "LMOVE") || args.argEquals(4, "LEFT");
+        }
+    }
+
+    /**
+     * One key is computed from others, some of which are in other slots. The target runs the command on temporary copies of those in the
+     * destination's slot.
+     *
+     * @param slot the destination's slot
+     * @param destinationIndex the argument index of the destination key
+     * @param keysInOtherSlots the argument indexes of the keys in other slots
+     */
+    record Computation(RespCommand args, int slot, int destinationIndex, List<Integer> keysInOtherSlots)
+            implements CrossSlot {
+        @Override
+        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+
+        @Override
+        public KeyedCommand keyedCommand() {
+            Set<Integer> slots = new HashSet<>(Set.of(slot));
+            keysInOtherSlots.forEach(index -> slots.add(args.slot(index)));
+            return new KeyedCommand(args, slots);
+        }
+
+        /** The command with the temporary names in place of the {@link #keysInOtherSlots}. */
+        public RespCommand withTempKeys(Map<Integer, byte[]> tempKeysByIndex) {
+            RespCommand changed = args;
+            for (Map.Entry<Integer, byte[]> entry : tempKeysByIndex.entrySet()) {
+                changed = changed.withArg(entry.getKey(), entry.getValue());
+            }
+            return changed;
+        }
+    }
+
+    /** Removes all keys of the current database, or of all databases, but only in the slots of the source shard. */
+    record Flush(RespCommand args, boolean allDatabases) implements CrossSlot {
+        @Override
+        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+    }
+
+    /** Removes all keys of some slots. */
+    record FlushSlots(List<SlotRange> slots) implements CrossSlot {
+        @Override
+        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+    }
+
+    /** Swaps two databases. */
+    record SwapDatabases(RespCommand args, int first, int second) implements CommandEffect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
+
+    /**
+     * Changes function libraries on every primary of the target. Every source shard sends its own such command.
+     *
+     * @param mayFail whether the library may be gone already, because another shard's command came first
+     */
+    record Functions(RespCommand args, boolean mayFail) implements CrossSlot {
+        @Override
+        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+    }
+
+    /** A SELECT, MULTI or EXEC. The stream parser consumes these, so they are never applied. */
+    record Framing(RespCommand args) implements CommandEffect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
+
+    /** The source reports that slots change their owner. */
+    record SlotEvent(RespCommand args) implements CommandEffect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
+
+    /** A command that changes no data, such as a message to subscribers. */
+    record NoOp() implements CommandEffect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
+
+    /**
+     * A command that sync or the target does not know. Its keys must be read again at the source.
+     *
+     * @param reason why the copy stops before the command if its keys are unknown too
+     * @param syncAdvice as for {@link Refused}; may be empty
+     */
+    record Unknown(RespCommand args, String reason, String syncAdvice) implements CommandEffect {
+        public Unknown(RespCommand args, String reason) {
+            this(args, reason, "");
+        }
+
+        @Override
+        public void accept(Visitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+    }
+
+    /**
+     * A command that cannot be applied, so the copy stops before it.
+     *
+     * @param reason the command's name, the problem and the remedy, without any argument; a load of files shows it too
+     * @param syncAdvice what only applies to a copy from a running source
+     */
+    record Refused(String reason, String syncAdvice) implements CommandEffect {
+        public Refused(String reason) {
+            this(reason, "Sync then needs a new full copy");
+        }
+
+        /** A restart with the suggested option resumes at this command. */
+        static Refused untilRestart(String reason) {
+            return new Refused(reason, "Sync then resumes from this offset");
+        }
+
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
+
+    /** The key at an argument index of a command, and its slot. */
+    record SlotKey(RespCommand args, int index, int slot) {
+
+        public byte[] bytes() {
+            return args.bytes(index);
+        }
+    }
+}

@@ -1,0 +1,235 @@
+package dev.lockstep.format.internal.command;
+
+import static dev.lockstep.format.internal.command.Resp.ascii;
+
+import dev.lockstep.format.internal.key.KeyText;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Filters a replicated command by the keys that the user has selected for copying: keeps it, drops it, rewrites it for the selected keys,
+ * or refuses it. If only key {@code a} is selected, {@code MSET a 1 b 2} becomes {@code MSET a 1}, {@code RENAME a b} becomes {@code DEL
+ * a}, and {@code RENAME b a} is refused. A pure function.
+ */
+public final class CommandFilter {
+    /* The target lacks the value of an excluded key. So a write to such a key is dropped. A value computed from it is unknown,
+     * unless the command itself contains it. The copy then stops before the command, rather than guess. */
+
+    /**
+     * The filtered command.
+     *
+     * @param args null if the command is dropped or refused
+     * @param mayExistAlready whether the added element may exist already, as it may for the original command
+     * @param refusalReason why the command cannot be applied; null if it can
+     * @param needsRecopy whether the command must not be sent, and its selected keys are copied again from the source instead
+     */
+    public record Result(
+            @Nullable RespCommand args,
+            boolean mayExistAlready,
+            @Nullable String refusalReason,
+            boolean needsRecopy) {
+
+        private static Result of(RespCommand args) {
+            return new Result(args, false, null, false);
+        }
+
+        private static Result addIfAbsent(RespCommand args) {
+            return new Result(args, true, null, false);
+        }
+
+        private static Result recopy(RespCommand args) {
+            return new Result(args, false, null, true);
+        }
+
+        private static Result refused(String reason) {
+            return new Result(null, false, reason, false);
+        }
+    }
+
+    private static final Result DROPPED = new Result(null, false, null, false);
+
+    private CommandFilter() {}
+
+    /** Decides on one command in the selected database. An unknown command is left to {@link EffectDecision} unchanged. */
+    public static Result filter(RespCommand args, int database, KeySelection selection) {
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (command == null && !selection.hasDatabase(database)) {
+            return DROPPED;
+        }
+        // replicatedAs() is set for commands that should never be in a stream, such as SPOP. A later step refuses
+        // them.
+        if (selection.isAll() || command == null || command.replicatedAs() != null) {
+            return Result.of(args);
+        }
+        try {
+            return filterKnown(command, args, database, selection);
+        } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
+            return Result.refused(command.commandName() + " has unexpected arguments (argc=" + args.argCount()
+                    + "), so Lockstep cannot determine which of its keys to copy. The source may be newer than this"
+                    + " version of Lockstep supports");
+        }
+    }
+
+    private static Result filterKnown(
+            ReplicatedCommand command, RespCommand args, int database, KeySelection selection) {
+        if (command == ReplicatedCommand.SWAPDB) {
+            return filterSwapDb(args, selection);
+        }
+        int[] keyIndexes = command.keyPositions().indexesIn(args);
+        if (keyIndexes.length == 0) {
+            return Result.of(args); // a flush removes only the selected keys anyway
+        }
+        IntPredicate isSelected = keyIndex -> selection.selects(database, args, keyIndex);
+        // The rule says how the command's keys relate: INDEPENDENT as in MSET, RELOCATED as in RENAME, DUPLICATED as
+        // in COPY, TRANSFERRED as in LMOVE, and COMPUTED as in ZUNIONSTORE. ONE_SLOT covers all other commands.
+        return switch (command.crossSlotRule()) {
+            case ONE_SLOT ->
+                command == ReplicatedCommand.MOVE
+                        ? filterMove(args, database, selection)
+                        : filterAllOrNone(command, args, keyIndexes, isSelected);
+            case INDEPENDENT -> filterIndependentKeys(command, args, keyIndexes, isSelected);
+            case RELOCATED -> {
+                Result deletion = Result.of(deleteCommand(args, keyIndexes[0]));
+                yield filterTwoKeys(
+                        command, args, isSelected.test(keyIndexes[0]), isSelected.test(keyIndexes[1]), deletion, null);
+            }
+            case DUPLICATED -> {
+                int destinationDatabase = EffectDecision.destinationDatabaseOf(command, args);
+                boolean destinationSelected = selection.selects(
+                        destinationDatabase < 0 ? database : destinationDatabase, args, keyIndexes[1]);
+                yield filterTwoKeys(command, args, isSelected.test(keyIndexes[0]), destinationSelected, DROPPED, null);
+            }
+            case TRANSFERRED ->
+                filterTransfer(command, args, isSelected.test(keyIndexes[0]), isSelected.test(keyIndexes[1]));
+            case COMPUTED -> filterComputed(command, args, keyIndexes, isSelected, selection);
+        };
+    }
+
+    /**
+     * Filters a command that moves data from one key to another, either of which may be excluded.
+     *
+     * @param ifOnlyOrigin the result if only the origin is selected
+     * @param ifOnlyDestination the result if only the destination is selected; null to refuse the command in that case
+     */
+    private static Result filterTwoKeys(
+            ReplicatedCommand command,
+            RespCommand args,
+            boolean originSelected,
+            boolean destinationSelected,
+            Result ifOnlyOrigin,
+            @Nullable Result ifOnlyDestination) {
+        if (originSelected == destinationSelected) {
+            return originSelected ? Result.of(args) : DROPPED;
+        }
+        if (originSelected) {
+            return ifOnlyOrigin;
+        }
+        return ifOnlyDestination != null ? ifOnlyDestination : refuseMissingInput(command, args);
+    }
+
+    private static Result filterTransfer(
+            ReplicatedCommand command, RespCommand args, boolean originSelected, boolean destinationSelected) {
+        if (command.movesSeveralElements()) {
+            Result recopy = Result.recopy(args);
+            return filterTwoKeys(command, args, originSelected, destinationSelected, recopy, recopy);
+        }
+        // Used only to build the add and remove commands, so the slots do not matter. The element is null for a list,
+        // whose command does not name it.
+        CommandEffect.Transfer transfer = new CommandEffect.Transfer(args, 0, 0);
+        byte[] element = transfer.element();
+        return filterTwoKeys(
+                command,
+                args,
+                originSelected,
+                destinationSelected,
+                Result.of(transfer.removeCommand()),
+                element == null ? null : Result.addIfAbsent(transfer.addCommand(element)));
+    }
+
+    private static Result filterMove(RespCommand args, int database, KeySelection selection) {
+        Result deletion = Result.of(deleteCommand(args, 1));
+        boolean destinationSelected = selection.selects(Math.toIntExact(args.number(2)), args, 1);
+        return filterTwoKeys(
+                ReplicatedCommand.MOVE,
+                args,
+                selection.selects(database, args, 1),
+                destinationSelected,
+                deletion,
+                null);
+    }
+
+    private static RespCommand deleteCommand(RespCommand args, int keyIndex) {
+        return RespCommand.of(ascii("DEL"), args.bytes(keyIndex));
+    }
+
+    private static Result filterAllOrNone(
+            ReplicatedCommand command, RespCommand args, int[] keyIndexes, IntPredicate isSelected) {
+        List<Integer> selected = selectedIndexes(keyIndexes, isSelected);
+        if (selected.isEmpty()) {
+            return DROPPED;
+        }
+        return selected.size() == keyIndexes.length ? Result.of(args) : refuseMissingInput(command, args);
+    }
+
+    /** Keeps some of the independent keys of a command such as DEL or MSET. */
+    public static Result filterIndependentKeys(
+            ReplicatedCommand command, RespCommand args, int[] keyIndexes, IntPredicate isSelected) {
+        List<Integer> selected = selectedIndexes(keyIndexes, isSelected);
+        if (selected.isEmpty()) {
+            return DROPPED;
+        }
+        return Result.of(
+                selected.size() == keyIndexes.length ? args : MultiKeySubset.of(command, args, keyIndexes, selected));
+    }
+
+    private static List<Integer> selectedIndexes(int[] keyIndexes, IntPredicate isSelected) {
+        List<Integer> selected = new ArrayList<>();
+        for (int keyIndex : keyIndexes) {
+            if (isSelected.test(keyIndex)) {
+                selected.add(keyIndex);
+            }
+        }
+        return selected;
+    }
+
+    private static Result filterComputed(
+            ReplicatedCommand command,
+            RespCommand args,
+            int[] keyIndexes,
+            IntPredicate isSelected,
+            KeySelection selection) {
+        if (!isSelected.test(command.keyPositions().destinationIndex(keyIndexes))) {
+            return DROPPED;
+        }
+        boolean mayReadExcludedKeys = command == ReplicatedCommand.SORT
+                && !selection.filter().isAll()
+                && EffectDecision.readsUnnamedKeys(args);
+        return mayReadExcludedKeys || selectedIndexes(keyIndexes, isSelected).size() < keyIndexes.length
+                ? refuseMissingInput(command, args)
+                : Result.of(args);
+    }
+
+    private static Result refuseMissingInput(ReplicatedCommand command, RespCommand args) {
+        int[] written = command.writtenKeyIndexes(args);
+        byte[] key = args.bytes(written[written.length - 1]);
+        return Result.refused(command.commandName() + " computes the key '" + KeyText.abbreviate(key)
+                + "' from keys that are excluded. Adjust --include and --exclude to cover all of these"
+                + " keys, or none of them");
+    }
+
+    private static Result filterSwapDb(RespCommand args, KeySelection selection) {
+        int first = Math.toIntExact(args.number(1));
+        int second = Math.toIntExact(args.number(2));
+        boolean whole = selection.hasWholeDatabases();
+        if (!selection.hasDatabase(first) && !selection.hasDatabase(second)) {
+            return DROPPED;
+        }
+        if (first == second || (whole && selection.hasDatabase(first) && selection.hasDatabase(second))) {
+            return Result.of(args);
+        }
+        return Result.refused("SWAPDB swaps databases " + first + " and " + second
+                + ", but not all of their keys are copied. Copy both databases completely, or neither");
+    }
+}

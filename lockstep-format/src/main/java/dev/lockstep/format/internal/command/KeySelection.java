@@ -1,0 +1,397 @@
+package dev.lockstep.format.internal.command;
+
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.key.Glob;
+import dev.lockstep.format.internal.key.KeyFilter;
+import dev.lockstep.format.internal.key.KeyMapping;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.format.internal.key.SlotSets;
+import dev.lockstep.format.internal.key.Staging;
+import dev.lockstep.topology.internal.KeySlot;
+import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The keys that a copy (a sync job) or a load (an import of files) reads from its source and manages in the target, and how their databases
+ * and names are mapped. Immutable.
+ *
+ * <p>Methods take the target's database numbers and key names, unless a method or parameter name says "source". With the prefix mapping
+ * {@code a:} to {@code b:}, for example, {@code selects} takes {@code b:1}, and applies the patterns to {@code a:1}.
+ *
+ * @param databases the selected source databases; empty for all
+ * @param filter include and exclude patterns, applied to source names
+ * @param mapping translates source databases and key names to those in the target, and back
+ * @param metadataKeys the keys in which the copy stores its own state; all other keys are user keys. If several copies share the target,
+ *     each copy is named, and has its own metadata keys
+ * @param skippedKeys source keys that a load skips because another server's files have them; null if there are none
+ * @param assignedSlots the source slots to copy, if other processes or threads copy the rest; null for all. Must not be modified
+ */
+public record KeySelection(
+        Set<Integer> databases,
+        KeyFilter filter,
+        KeyMapping mapping,
+        MetadataKeys metadataKeys,
+        @Nullable Predicate<DatabaseKey> skippedKeys,
+        @Nullable BitSet assignedSlots) {
+
+    public static final KeySelection ALL = new KeySelection(Set.of(), KeyFilter.ALL);
+    private static final List<Glob> MATCH_ALL = List.of(new Glob("*"));
+
+    // Placeholders to which a mapping sends the databases and keys that are not selected.
+    private static final int UNSELECTED_DATABASE = Integer.MAX_VALUE;
+    private static final byte[] UNSELECTED_NAME =
+            (MetadataKeys.PREFIX + "left-out").getBytes(StandardCharsets.US_ASCII);
+
+    public KeySelection {
+        databases = Set.copyOf(databases);
+    }
+
+    public KeySelection(Set<Integer> databases, KeyFilter filter) {
+        this(databases, filter, KeyMapping.NONE, MetadataKeys.UNNAMED);
+    }
+
+    public KeySelection(Set<Integer> databases, KeyFilter filter, KeyMapping mapping, MetadataKeys metadataKeys) {
+        this(databases, filter, mapping, metadataKeys, null, null);
+    }
+
+    /** Returns this selection without the given source keys. The exclusion is not part of the form that is stored in the target. */
+    public KeySelection skipping(Predicate<DatabaseKey> sourceKeys) {
+        return new KeySelection(databases, filter, mapping, metadataKeys, sourceKeys, assignedSlots);
+    }
+
+    /** Restricts the selection to these source slots. The restriction is not stored in the target. */
+    public KeySelection restrictToSlots(BitSet sourceSlots) {
+        BitSet intersection = slots();
+        intersection.and(sourceSlots);
+        return new KeySelection(
+                databases,
+                filter,
+                mapping,
+                metadataKeys,
+                skippedKeys,
+                intersection.cardinality() == KeySlot.COUNT ? null : intersection);
+    }
+
+    /** The selected source slots, as a new set. */
+    public BitSet slots() {
+        return assignedSlots == null ? SlotSets.all() : (BitSet) assignedSlots.clone();
+    }
+
+    public boolean hasSourceSlot(int slot) {
+        return assignedSlots == null || assignedSlots.get(slot);
+    }
+
+    /** The same selection, for a load that builds some keys under temporary names. */
+    public KeySelection withStaging(Staging staging) {
+        return new KeySelection(
+                databases, filter, mapping.withStaging(staging), metadataKeys, skippedKeys, assignedSlots);
+    }
+
+    /** Whether every key is selected, and none is mapped. */
+    public boolean isAll() {
+        return assignedSlots == null && isAllIgnoringSlots();
+    }
+
+    /** Whether patterns or a list of databases may leave out keys of the source. */
+    public boolean isPartial() {
+        return !databases.isEmpty() || !filter.isAll();
+    }
+
+    /** Whether the target may hold data of others beside this copy's. */
+    public boolean sharesTarget() {
+        return isPartial() || !mapping.isIdentity() || metadataKeys.isNamed();
+    }
+
+    private boolean isAllIgnoringSlots() {
+        return databases.isEmpty() && filter.isAll() && skippedKeys == null && mapping.isIdentity();
+    }
+
+    /** Whether every key of the selected databases is selected. */
+    boolean hasWholeDatabases() {
+        return filter.isAll() && skippedKeys == null && assignedSlots == null;
+    }
+
+    public boolean hasDatabase(int database) {
+        return mapping.isIdentity()
+                ? hasSourceDatabase(database)
+                : database != UNSELECTED_DATABASE && !sourceDatabases(database).isEmpty();
+    }
+
+    public boolean selects(int database, byte[] key) {
+        return matches(database, key)
+                && (assignedSlots == null || assignedSlots.get(sourceSlot(key)))
+                && (skippedKeys == null
+                        || toSourceKeys(DatabaseKey.of(database, key)).stream().noneMatch(skippedKeys));
+    }
+
+    private boolean matches(int database, byte[] key) {
+        if (mapping.isIdentity()) {
+            return hasDatabase(database) && matchesPatterns(key);
+        }
+        byte[] name = mapping.sourceName(key);
+        return name != null
+                && hasDatabase(database)
+                && selectsSourceName(name)
+                && !MetadataKeys.isMetadataKey(ByteBuffer.wrap(key));
+    }
+
+    /**
+     * Applies the include and exclude patterns. A named copy with patterns may share a target database with other copies. It therefore
+     * skips metadata keys found in its source, whose names another copy may use.
+     */
+    private boolean matchesPatterns(byte[] key) {
+        // If a load builds a key under a temporary name, matchesFinalName tests the name that the key will finally
+        // have.
+        return (metadataKeys.isNamed() && !filter.isAll()) ? filter.selectsUserKey(key) : filter.matchesFinalName(key);
+    }
+
+    /** Whether a key is selected, and is not a metadata key. */
+    public boolean selectsUserKey(DatabaseKey key) {
+        return selects(key.database(), key.bytes()) && !key.isMetadataKey();
+    }
+
+    /** Whether the key at this argument index is selected. */
+    public boolean selects(int database, RespCommand command, int keyIndex) {
+        if (filter.isAll() && skippedKeys == null && mapping.isIdentity()) {
+            return hasDatabase(database) && (assignedSlots == null || assignedSlots.get(command.slot(keyIndex)));
+        }
+        return selects(database, command.bytes(keyIndex));
+    }
+
+    /** The same keys, under the source's databases and names. */
+    public KeySelection withoutMapping() {
+        return new KeySelection(databases, filter, KeyMapping.NONE, MetadataKeys.UNNAMED, null, assignedSlots);
+    }
+
+    public boolean hasSourceDatabase(int database) {
+        return databases.isEmpty() || databases.contains(database);
+    }
+
+    public boolean selectsSourceKey(DatabaseKey key) {
+        return hasSourceDatabase(key.database())
+                && (assignedSlots == null || assignedSlots.get(KeySlot.of(key.bytes())))
+                && (skippedKeys == null || !skippedKeys.test(key))
+                && (mapping.isIdentity()
+                        ? matchesPatterns(key.bytes()) && !key.isMetadataKey()
+                        : selectsSourceName(key.bytes()));
+    }
+
+    /** False if no key of the source is selected whose name begins with these bytes. */
+    public boolean maySelectSourceKeyWithPrefix(int database, byte[] prefix) {
+        return hasSourceDatabase(database) && filter.mayMatchWithPrefix(Staging.finalNameOf(prefix));
+    }
+
+    /**
+     * Whether this is a user key that matches the patterns, or a temporary key that an earlier copy wrote to the source and that this load
+     * needs.
+     */
+    private boolean selectsSourceName(byte[] sourceName) {
+        return filter.selectsUserKey(sourceName) || mapping.staging().loadsTempKey(sourceName);
+    }
+
+    /** The selected source databases that map to this one. */
+    public List<Integer> sourceDatabases(int target) {
+        return mapping.sourceDatabases(target).stream()
+                .filter(this::hasSourceDatabase)
+                .toList();
+    }
+
+    /** The other selected source databases that map to the same target database as this one. */
+    public List<Integer> mergedWith(int source) {
+        return mapping.isIdentity() || !hasSourceDatabase(source)
+                ? List.of()
+                : sourceDatabases(mapping.targetDatabase(source)).stream()
+                        .filter(other -> other != source)
+                        .toList();
+    }
+
+    /** Whether several selected databases become one. */
+    public boolean mergesDatabases() {
+        return mapping.mappedDatabases().stream()
+                .anyMatch(source -> !mergedWith(source).isEmpty());
+    }
+
+    /** Maps a source database. One that is not selected gets a number for which {@link #hasDatabase} is false. */
+    public int databaseAtTarget(int source) {
+        return mapping.isIdentity() || hasSourceDatabase(source) ? mapping.targetDatabase(source) : UNSELECTED_DATABASE;
+    }
+
+    /**
+     * Maps a source key. One that is not selected gets a placeholder that is not selected either.
+     *
+     * @throws OperatorNeededException if another key may get the same name
+     */
+    public DatabaseKey toTargetKey(DatabaseKey source) {
+        if (mapping.isIdentity()) {
+            return source;
+        }
+        int database = databaseAtTarget(source.database());
+        return DatabaseKey.of(
+                database, database == UNSELECTED_DATABASE ? UNSELECTED_NAME : nameAtTarget(source.bytes()));
+    }
+
+    /** Maps the name of a source key in a selected database, as {@link #toTargetKey} does. */
+    public byte[] nameAtTarget(byte[] name) {
+        if (mapping.isIdentity()) {
+            return name;
+        }
+        if (!selectsSourceName(name)) {
+            return UNSELECTED_NAME;
+        }
+        String conflict = mapping.findConflict(name);
+        if (conflict != null) {
+            throw new OperatorNeededException(
+                    "Cannot continue, because " + conflict + ". " + KeyMapping.CONFLICT_ADVICE);
+        }
+        return mapping.targetName(name);
+    }
+
+    /** The source keys that map to this selected key. There are several only if databases are merged. */
+    public List<DatabaseKey> toSourceKeys(DatabaseKey target) {
+        return mapping.isIdentity()
+                ? List.of(target)
+                : sourceDatabases(target.database()).stream()
+                        .map(database ->
+                                DatabaseKey.of(database, Objects.requireNonNull(mapping.sourceName(target.bytes()))))
+                        .toList();
+    }
+
+    /** The slot that a selected key has at the source. */
+    public int sourceSlot(byte[] target) {
+        return KeySlot.of(mapping.renamesKeys() ? Objects.requireNonNull(mapping.sourceName(target)) : target);
+    }
+
+    /** Whether the two selections may have a key in common. False positives are possible. */
+    public boolean mayShareKeys(KeySelection other) {
+        if (!mapping.isIdentity() || !other.mapping.isIdentity()) {
+            return true;
+        }
+        if (!databases.isEmpty() && !other.databases.isEmpty() && Collections.disjoint(databases, other.databases)) {
+            return false;
+        }
+        for (Glob pattern : filter.include().isEmpty() ? MATCH_ALL : filter.include()) {
+            for (Glob otherPattern : other.filter.include().isEmpty() ? MATCH_ALL : other.filter.include()) {
+                if (pattern.mayOverlap(otherPattern)
+                        && !isExcludedBy(pattern, other)
+                        && !isExcludedBy(otherPattern, this)) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
+    /** Whether this is the other selection, with the same or more exclude patterns. */
+    public boolean onlyExcludesMoreThan(KeySelection other) {
+        return databases.equals(other.databases)
+                && mapping.equals(other.mapping)
+                && encodeAll(filter.include()).equals(encodeAll(other.filter.include()))
+                && encodeAll(filter.exclude()).containsAll(encodeAll(other.filter.exclude()));
+    }
+
+    private static Set<String> encodeAll(List<Glob> patterns) {
+        return patterns.stream().map(KeySelection::encodePattern).collect(Collectors.toSet());
+    }
+
+    private static boolean isExcludedBy(Glob pattern, KeySelection selection) {
+        return selection.filter.exclude().stream().anyMatch(excluded -> excluded.covers(pattern));
+    }
+
+    /**
+     * Reads what {@link #toString()} wrote.
+     *
+     * @throws IllegalArgumentException if it is something else
+     */
+    public static KeySelection parse(String text) {
+        if (text.equals(ALL.toString())) {
+            return ALL;
+        }
+        Set<Integer> databases = new TreeSet<>();
+        List<Glob> include = new ArrayList<>();
+        List<Glob> exclude = new ArrayList<>();
+        KeyMapping mapping = KeyMapping.NONE;
+        for (String part : text.split(" ", -1)) {
+            String[] nameAndValues = part.split("=", 2);
+            for (String value : nameAndValues.length == 2 ? nameAndValues[1].split(",", -1) : new String[0]) {
+                switch (nameAndValues[0]) {
+                    case "databases" -> {
+                        if (!value.equals("all")) {
+                            databases.add(Integer.valueOf(value));
+                        }
+                    }
+                    case "include" -> include.add(decodePattern(value));
+                    case "exclude" -> exclude.add(decodePattern(value));
+                    case "map-database" ->
+                        mapping = mapping.withDatabase(
+                                Integer.parseInt(value.split("=", -1)[0]), Integer.parseInt(value.split("=", -1)[1]));
+                    case "map-prefix" -> mapping = mapping.withPrefix(value.split("=", -1)[0], value.split("=", -1)[1]);
+                    default -> throw new IllegalArgumentException("Invalid key selection '" + text + "'");
+                }
+            }
+        }
+        return new KeySelection(databases, new KeyFilter(include, exclude), mapping, MetadataKeys.UNNAMED);
+    }
+
+    /** The opposite of {@link #encodePattern}. */
+    private static Glob decodePattern(String text) {
+        ByteArrayOutputStream bytes = new ByteArrayOutputStream(text.length());
+        for (int i = 0; i < text.length(); i++) {
+            if (text.charAt(i) == '%') {
+                bytes.write(Integer.parseInt(text.substring(i + 1, i + 3), 16));
+                i += 2;
+            } else {
+                bytes.write(text.charAt(i));
+            }
+        }
+        return new Glob(bytes.toByteArray());
+    }
+
+    /** The serialized form that is stored in the target to detect a changed selection. Also shown in messages. */
+    @Override
+    public String toString() {
+        return isAllIgnoringSlots()
+                ? "everything"
+                : ("databases="
+                        + (databases.isEmpty()
+                                ? "all"
+                                : new TreeSet<>(databases)
+                                        .stream().map(String::valueOf).collect(Collectors.joining(",")))
+                        + formatPatterns(" include=", filter.include())
+                        + formatPatterns(" exclude=", filter.exclude()) + mapping);
+    }
+
+    private static String formatPatterns(String name, List<Glob> patterns) {
+        return patterns.isEmpty()
+                ? ""
+                : patterns.stream()
+                        .map(KeySelection::encodePattern)
+                        .sorted()
+                        .distinct()
+                        .collect(Collectors.joining(",", name, ""));
+    }
+
+    /** Writes separators, quotes and unprintable bytes as {@code %HH}. */
+    private static String encodePattern(Glob pattern) {
+        StringBuilder text = new StringBuilder();
+        for (byte b : pattern.bytes()) {
+            if (b > ' ' && b < 0x7f && ",%'\"".indexOf(b) < 0) {
+                text.append(new String(new byte[] {b}, StandardCharsets.US_ASCII));
+            } else {
+                text.append(String.format("%%%02x", b & 0xff));
+            }
+        }
+        return text.toString();
+    }
+}

@@ -1,0 +1,79 @@
+package dev.lockstep.format.internal.command;
+
+import dev.lockstep.format.internal.failure.SlotsMovedException;
+import dev.lockstep.format.internal.key.SlotImport;
+import java.util.BitSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** The atomic slot imports that have started but not ended at the current offset of a replication stream. Confined to one thread. */
+public final class OpenImports {
+
+    private final Map<String, SlotImport> byName = new LinkedHashMap<>();
+    private final BitSet slots = new BitSet();
+    private int database;
+    private boolean databaseHasChanged;
+
+    /** Takes the imports and the selected database at the offset from which the stream is read. */
+    public OpenImports(List<SlotImport> imports, int database) {
+        imports.forEach(this::add);
+        this.database = database;
+    }
+
+    private void add(SlotImport started) {
+        byName.put(started.name(), started);
+        slots.or(started.slotSet());
+    }
+
+    /** Returns the open import that the event ends; null if there is none. */
+    public @Nullable SlotImport apply(SlotMigrationEvent event) {
+        if (event.kind() == SlotMigrationEvent.Kind.IMPORT_STARTED) {
+            add(event.migration());
+            return null;
+        }
+        SlotImport ended =
+                event.startsOrEndsImport() ? byName.remove(event.migration().name()) : null;
+        if (ended != null) {
+            slots.andNot(ended.slotSet());
+        } else if (event.startsOrEndsImport() && databaseHasChanged) {
+            throw mixedDatabases(); // the import began before this stream
+        }
+        return ended;
+    }
+
+    /**
+     * Call it with each unit, before that unit's events.
+     *
+     * @throws SlotsMovedException if the database changes during an import. Valkey 9.1 interleaves the import's commands with the
+     *     shard's own, and omits the SELECT between them
+     */
+    public void checkDatabase(ReplicationUnit unit) {
+        if (!isEmpty() && unit.databaseAfter() != database) {
+            throw mixedDatabases();
+        }
+        databaseHasChanged |= unit.databaseAfter() != database;
+        database = unit.databaseAfter();
+    }
+
+    private static SlotsMovedException mixedDatabases() {
+        return new SlotsMovedException(
+                "an atomic slot migration ran while several databases were in use, so Valkey may have replicated"
+                        + " writes to the wrong database");
+    }
+
+    public boolean isEmpty() {
+        return byName.isEmpty();
+    }
+
+    /** Whether the command has keys in a slot that is being imported. */
+    public boolean contains(RespCommand args) {
+        int slot = isEmpty() ? -1 : ReplicatedCommand.slotOf(args);
+        return slot >= 0 && slots.get(slot);
+    }
+
+    public List<SlotImport> toList() {
+        return List.copyOf(byName.values());
+    }
+}

@@ -1,8 +1,0 @@
-/**
- * Writes snapshots, values and commands to a target deployment. Shared by live copies and file loads, and independent of where the data
- * comes from.
- */
-@NullMarked
-package dev.lockstep.sync.internal.apply;
-
-import org.jspecify.annotations.NullMarked;

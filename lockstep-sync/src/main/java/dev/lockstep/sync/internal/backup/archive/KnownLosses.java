@@ -1,0 +1,90 @@
+package dev.lockstep.sync.internal.backup.archive;
+
+import dev.lockstep.sync.LossCandidate;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.Comparator;
+import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
+
+/** Finds the evidence that the latest moment (restore point) of a backup lacks keys that its source has lost. Pure functions. */
+public final class KnownLosses {
+
+    private KnownLosses() {}
+
+    /** Describes the largest loss that the user has not released, and how to restore the moment before it. */
+    public static Optional<String> describe(BackupFolder backup) {
+        return describe(backup.timeline());
+    }
+
+    static Optional<String> describe(Timeline timeline) {
+        return timeline.latest()
+                .flatMap(latest -> namedLoss(timeline, latest.last()).or(() -> unnamedLoss(timeline, latest.last())));
+    }
+
+    private static Optional<String> namedLoss(Timeline timeline, RecordedMoment latest) {
+        return timeline.namedSegments().stream()
+                .filter(segment -> isOpenLoss(segment, latest))
+                .reduce((earlier, later) ->
+                        later.last().keyCount() >= earlier.last().keyCount() ? later : earlier)
+                .map(segment -> {
+                    String name = timeline.uniqueName(segment);
+                    return text(segment.last(), name, latest)
+                            + ". If the loss was intended or is repaired, run lockstep backup --dir DIR --release "
+                            + name;
+                });
+    }
+
+    private static boolean isOpenLoss(Timeline.Segment segment, RecordedMoment latest) {
+        RecordedIncident incident = segment.file().incident();
+        // New keys may make up for a sudden loss. But a slow decline that has reversed is most likely the daily cycle.
+        return incident != null
+                && !isSettled(segment.file())
+                && segment.last().keyCount() != 0
+                && (incident.candidate() == LossCandidate.LAST || hasFarMoreKeys(segment.last(), latest));
+    }
+
+    private static boolean isSettled(MomentFile file) {
+        return file.name().startsWith(RecordedIncident.BEFORE_CLEAN_UP_PREFIX) || Retention.isReleased(file);
+    }
+
+    /** A loss has no name if it took more than a day, or if the backup was killed right after it. */
+    private static Optional<String> unnamedLoss(Timeline timeline, RecordedMoment latest) {
+        Instant settledUntil = timeline.namedSegments().stream()
+                .filter(segment -> isSettled(segment.file()))
+                .flatMap(segment -> Stream.ofNullable(segment.file().incident()))
+                .map(RecordedIncident::time)
+                .max(Comparator.naturalOrder())
+                .orElse(Instant.MIN);
+        Predicate<RecordedMoment> precedesLoss =
+                moment -> moment.time().isAfter(settledUntil) && hasFarMoreKeys(moment, latest);
+        return timeline.periodicSegments().stream()
+                .filter(segment -> precedesLoss.test(segment.first()) || precedesLoss.test(segment.last()))
+                .reduce((earlier, later) -> later)
+                .flatMap(segment -> momentsOf(segment).filter(precedesLoss).reduce((earlier, later) -> later))
+                .map(moment -> text(moment, moment.time().toString(), latest));
+    }
+
+    private static Stream<RecordedMoment> momentsOf(Timeline.Segment segment) {
+        try {
+            return segment.readMoments().stream();
+        } catch (IOException e) {
+            return Stream.of(segment.first(), segment.last()); // a running backup has just deleted the file
+        }
+    }
+
+    private static boolean hasFarMoreKeys(RecordedMoment moment, RecordedMoment latest) {
+        return latest.keyCount() >= 0 && moment.keyCount() > 2 * latest.keyCount() + RecordedIncident.SMALL_KEY_COUNT;
+    }
+
+    private static String text(RecordedMoment before, String name, RecordedMoment latest) {
+        return "The source has lost keys after " + before.time()
+                + (before.keyCount() < 0 || latest.keyCount() < 0
+                        ? ""
+                        : ", when it had " + RecordedIncident.formatCount(before.keyCount())
+                                + " keys; the latest restore point has "
+                                + RecordedIncident.formatCount(latest.keyCount()))
+                + ". To restore the data before the loss, use restore --until " + name;
+    }
+}

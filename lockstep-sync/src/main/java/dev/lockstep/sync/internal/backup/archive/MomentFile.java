@@ -1,0 +1,227 @@
+package dev.lockstep.sync.internal.backup.archive;
+
+import dev.lockstep.topology.Position;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A backup's text file of consecutive moments with the same replication IDs. A moment is a restore point: the replication offset of every
+ * shard at one time. Immutable.
+ *
+ * <p>Header lines {@code shard REPLICATION_ID SLOTS} are followed by one line per moment: {@code EPOCH_MILLIS OFFSET:KEYS ...}.
+ *
+ * @param name the name of a named moment; empty for the periodic moments recorded every second
+ * @param gapReason why moments are missing before the first one; null if none are
+ * @param incident the key loss that this named moment precedes; otherwise null
+ * @param last the last moment when the file was read. Its slots may be those of the first; {@link #readAll} returns the correct ones
+ * @param sizeBytes the length of the complete lines. An unterminated last line is being written, or was truncated by a crash
+ * @param damage describes a damaged line near the end, before which reading stopped; null if there is none
+ */
+record MomentFile(
+        Path path,
+        FileId id,
+        String name,
+        @Nullable String gapReason,
+        @Nullable RecordedIncident incident,
+        RecordedMoment first,
+        RecordedMoment last,
+        long sizeBytes,
+        @Nullable String damage) {
+    /** The folder of the periodic moments. Each file is named by its ID. */
+    static final String PERIODIC_FOLDER = "moments";
+
+    /** The folder of the named moments, each in a file {@code NAME@ID}. */
+    static final String NAMED_FOLDER = "exact";
+
+    /** A name begins with a letter, so it is never taken for a time. */
+    static final Pattern NAME_PATTERN = Pattern.compile("[A-Za-z][A-Za-z0-9_.-]{0,63}(?<!\\.tmp)");
+
+    static final String GAP_PREFIX = "gap ";
+
+    private static final int INITIAL_READ_BYTES = 4 << 10;
+
+    /** The moments of a file up to its first damaged line. {@code damage} describes that line, and is null if the file is intact. */
+    record Content(List<RecordedMoment> moments, @Nullable String damage) {}
+
+    /**
+     * Reads only the first and the last moment of a file, unless its last line is damaged or is not a moment.
+     *
+     * @return null if the file has no moment and is of the older backup format 1
+     * @throws IllegalArgumentException if the file is damaged before the end of its first moment
+     */
+    static @Nullable MomentFile read(Path path, FileId id, String name) throws IOException {
+        long sizeBytes = Files.size(path);
+        ChecksummedText.checkFileSize(sizeBytes);
+        // Parse ever longer prefixes of the file until one contains the first moment.
+        LineParser parser = new LineParser(path, id);
+        for (long readBytes = INITIAL_READ_BYTES; parser.moments.isEmpty(); readBytes *= 8) {
+            parser = new LineParser(path, id);
+            for (Iterator<String> lines = completeLines(readLatin1(path, 0, Math.min(sizeBytes, readBytes)))
+                            .iterator();
+                    lines.hasNext() && parser.moments.isEmpty(); ) {
+                parser.parseLine(lines.next());
+            }
+            if (parser.moments.isEmpty() && readBytes >= sizeBytes) {
+                if (id.isFormat1()) {
+                    return null;
+                }
+                throw new IllegalArgumentException(
+                        "the file contains no restore point"); // a writer creates it with its first moment
+            }
+        }
+        RecordedMoment first = parser.moments.get(0);
+        // Parse the last moment from the file's tail, allowing 100 bytes per shard. The tail's first line may be
+        // partial, and is skipped.
+        long from = Math.max(
+                0, sizeBytes - INITIAL_READ_BYTES - 100L * first.shards().size());
+        String tail = readLatin1(path, from, sizeBytes);
+        long completeBytes = from + tail.lastIndexOf('\n') + 1;
+        try {
+            String line = completeLines(tail)
+                    .skip(1)
+                    .reduce((earlier, later) -> later)
+                    .orElse("");
+            if (LineParser.isMoment(line)) {
+                parser.parseLine(line);
+                return new MomentFile(
+                        path, id, name, parser.gapReason, parser.incident, first, parser.last(), completeBytes, null);
+            }
+        } catch (IllegalArgumentException e) {
+            // reading all lines, below, finds where the damage begins
+        }
+        Content content = readContent(path, id, sizeBytes, 1);
+        RecordedMoment last = content.moments.isEmpty() ? first : content.moments.get(content.moments.size() - 1);
+        return new MomentFile(
+                path, id, name, parser.gapReason, parser.incident, first, last, completeBytes, content.damage);
+    }
+
+    /** Reads all lines up to {@link #last}. */
+    Content readAll() throws IOException {
+        return readContent(path, id, sizeBytes, 1);
+    }
+
+    /** As {@link #readAll}, but parses only every {@code stride}th moment, and the last. */
+    Content readSampled(int stride) throws IOException {
+        return readContent(path, id, sizeBytes, stride);
+    }
+
+    private static Content readContent(Path path, FileId id, long sizeBytes, int stride) throws IOException {
+        LineParser parser = new LineParser(path, id);
+        try {
+            int sinceHeader = 0;
+            for (Iterator<String> iterator =
+                            completeLines(readLatin1(path, 0, sizeBytes)).iterator();
+                    iterator.hasNext(); ) {
+                String line = iterator.next();
+                if (!LineParser.isMoment(line)) {
+                    sinceHeader = 0;
+                    parser.parseLine(line);
+                } else if (sinceHeader++ % stride == 0 || !iterator.hasNext()) {
+                    parser.parseLine(line);
+                }
+            }
+            return new Content(parser.moments, null);
+        } catch (IllegalArgumentException e) {
+            return new Content(
+                    parser.moments,
+                    path + " is damaged"
+                            + (parser.moments.isEmpty()
+                                    ? ""
+                                    : " after " + parser.last().time()) + ": " + e.getMessage());
+        }
+    }
+
+    /** Reads a byte range as ISO-8859-1, so that string indexes equal byte counts. */
+    private static String readLatin1(Path path, long from, long to) throws IOException {
+        try (InputStream in = Files.newInputStream(path)) {
+            return in.skip(from) < from
+                    ? ""
+                    : new String(in.readNBytes((int) (to - from)), StandardCharsets.ISO_8859_1);
+        }
+    }
+
+    private static Stream<String> completeLines(String bytes) {
+        byte[] lines = bytes.substring(0, bytes.lastIndexOf('\n') + 1).getBytes(StandardCharsets.ISO_8859_1);
+        return new String(lines, StandardCharsets.UTF_8)
+                .replaceFirst("^\uFEFF", "")
+                .lines();
+    }
+
+    /** Parses the lines of a file in their order. */
+    private static final class LineParser {
+        private final String fileName;
+        private final boolean haveChecksums;
+        private final List<RecordedMoment> moments = new ArrayList<>();
+        private final List<RecordedMoment.ShardState> shards = new ArrayList<>();
+        private boolean isAfterMoment;
+        private @Nullable String gapReason;
+        private @Nullable RecordedIncident incident;
+
+        LineParser(Path path, FileId id) {
+            this.fileName = String.valueOf(path.getFileName());
+            this.haveChecksums = !id.isFormat1();
+        }
+
+        static boolean isMoment(String line) {
+            return !line.isEmpty() && Character.isDigit(line.charAt(0));
+        }
+
+        RecordedMoment last() {
+            return moments.get(moments.size() - 1);
+        }
+
+        void parseLine(String rawLine) {
+            String line = haveChecksums ? ChecksummedText.verifyAndStripChecksum(rawLine) : rawLine;
+            if (isMoment(line)) {
+                moments.add(parseMoment(line.split(" ", -1)));
+                isAfterMoment = true;
+            } else if (line.startsWith("shard ")) {
+                if (isAfterMoment) {
+                    shards.clear();
+                    isAfterMoment = false;
+                }
+                String[] fields = ChecksummedText.splitFields(line, 3);
+                // A template: each moment line supplies the offset and the key count (-1 if unknown).
+                shards.add(new RecordedMoment.ShardState(new Position(fields[1], 0), ShardSlots.parse(fields[2]), -1));
+            } else if (line.startsWith(GAP_PREFIX)) {
+                gapReason = line.substring(GAP_PREFIX.length());
+            } else if (line.startsWith(RecordedIncident.LINE_PREFIX)) {
+                incident = RecordedIncident.parse(line, fileName);
+            } else if (incident != null && line.startsWith(RecordedIncident.CANDIDATE_LINE_PREFIX)) {
+                incident = incident.withCandidate(line);
+            }
+        }
+
+        private RecordedMoment parseMoment(String[] fields) {
+            if (shards.isEmpty() || fields.length != shards.size() + 1) {
+                throw new IllegalArgumentException("wrong number of offsets in a line: " + (fields.length - 1)
+                        + "; expected one per shard (" + shards.size() + ")");
+            }
+            List<RecordedMoment.ShardState> parts = new ArrayList<>();
+            for (RecordedMoment.ShardState template : shards) {
+                String[] offsetAndKeys = fields[parts.size() + 1].split(":", 2);
+                parts.add(new RecordedMoment.ShardState(
+                        new Position(
+                                template.position().replicationId(), ChecksummedText.parseNumber(offsetAndKeys[0])),
+                        template.slots(),
+                        offsetAndKeys.length == 1 ? -1 : ChecksummedText.parseNumber(offsetAndKeys[1], 1L << 40)));
+            }
+            RecordedMoment moment = new RecordedMoment(ChecksummedText.parseTime(fields[0]), parts);
+            if (!moments.isEmpty()
+                    && (moment.time().isBefore(last().time())
+                            || parts.size() != last().shards().size())) {
+                throw new IllegalArgumentException("restore points are out of order");
+            }
+            return moment;
+        }
+    }
+}

@@ -1,0 +1,146 @@
+package dev.lockstep.sync.internal.backup.archive;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Appends a backup's moments (restore points: the replication positions of all shards at one time) to its moment files. A new file starts
+ * after a gap, at a change of replication IDs, and at a size limit. Thread-safe.
+ */
+public final class MomentLog {
+    /** The name prefix of the moments that {@code --moment-every} records, which are consistent across all shards. */
+    public static final String AUTO_NAME_PREFIX = "auto";
+
+    private static final long MAX_FILE_BYTES = 4 << 20;
+
+    private final BackupArchive archive;
+    /** Why moments are missing before the next moment; null if none are. */
+    private @Nullable String pendingGapReason = "the backup was not running";
+
+    private @Nullable Path currentFile;
+    private FileId firstOpenId;
+    private long appendedBytes;
+    private @Nullable RecordedMoment lastMoment;
+
+    public MomentLog(BackupArchive archive) {
+        this.archive = archive;
+        this.firstOpenId = archive.sessionId();
+    }
+
+    /** Notes why this second has no moment. The next moment is written with that gap before it. */
+    public synchronized void recordGap(String reason) {
+        pendingGapReason = pendingGapReason == null ? ChecksummedText.toSingleLine(reason) : pendingGapReason;
+    }
+
+    /** Appends a moment without an fsync, which could delay the next one. {@link #closeCurrentFile} syncs. */
+    public synchronized void add(RecordedMoment moment) throws IOException {
+        RecordedMoment previous = lastMoment;
+        if (previous != null && !moment.time().isAfter(previous.time())) {
+            recordGap("the clock was set back");
+        } else if (previous != null && moment.time().isAfter(previous.time().plus(MomentLimits.WRITER_GAP_THRESHOLD))) {
+            recordGap("the backup or the source was too busy");
+        }
+        try {
+            Path appendTo = currentFile;
+            if (appendTo == null
+                    || previous == null
+                    || pendingGapReason != null
+                    || appendedBytes > MAX_FILE_BYTES
+                    || !previous.replicationIds().equals(moment.replicationIds())) {
+                startFile(moment);
+            } else {
+                // The header lines give each shard's replication ID and slots. They are repeated only after a change.
+                String text = format(
+                        previous.headerLines().equals(moment.headerLines()) ? List.of() : moment.headerLines(), moment);
+                Files.writeString(appendTo, text, StandardOpenOption.APPEND);
+                appendedBytes += text.length();
+            }
+        } catch (IOException e) {
+            recordGap("the folder could not be written");
+            throw e;
+        }
+        pendingGapReason = null;
+        lastMoment = moment;
+    }
+
+    private void startFile(RecordedMoment moment) throws IOException {
+        closeCurrentFile();
+        firstOpenId = archive.nextFileId(moment.time());
+        Path next = PrivateFiles.createSubfolder(archive.folder().resolve(MomentFile.PERIODIC_FOLDER))
+                .resolve(firstOpenId.toString());
+        PrivateFiles.replaceAtomically(
+                next,
+                format(
+                        concat(
+                                pendingGapReason == null
+                                        ? List.of()
+                                        : List.of(MomentFile.GAP_PREFIX + pendingGapReason),
+                                moment.headerLines()),
+                        moment));
+        currentFile = next;
+        appendedBytes = 0;
+    }
+
+    private static List<String> concat(List<String> first, List<String> lines) {
+        return Stream.concat(first.stream(), lines.stream()).toList();
+    }
+
+    private static String format(List<String> headerLines, RecordedMoment moment) {
+        return Stream.concat(headerLines.stream(), Stream.of(moment.toLine()))
+                .map(line -> ChecksummedText.withChecksum(line) + "\n")
+                .collect(Collectors.joining());
+    }
+
+    /** Forces the current file to disk. The next moment starts a new one. */
+    public synchronized void closeCurrentFile() throws IOException {
+        Path closing = currentFile;
+        if (closing != null) {
+            currentFile = null;
+            // Advance past the closed file's ID. An ID's number normally jumps to the given time, so passing EPOCH
+            // increases it by exactly one.
+            firstOpenId = firstOpenId.next(Instant.EPOCH);
+            PrivateFiles.force(closing);
+        }
+    }
+
+    /** Files with a lower ID are closed. */
+    public synchronized FileId firstOpenFileId() {
+        return firstOpenId;
+    }
+
+    /** @throws IllegalArgumentException if a moment cannot have this name */
+    public static void checkName(String name) {
+        if (!MomentFile.NAME_PATTERN.matcher(name).matches()) {
+            throw new IllegalArgumentException("Invalid restore point name '" + name
+                    + "': it must start with a letter, have at most 64 characters, and contain only A-Z, a-z, 0-9,"
+                    + " '_', '.' and '-'");
+        }
+    }
+
+    /** A name such as {@code auto-20261222T143000Z}. */
+    public static String timestampedName(String prefix, Instant time) {
+        return prefix + "-" + time.truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:]", "");
+    }
+
+    /**
+     * Writes a named moment to a file of its own, and returns that file. Any process may call this.
+     *
+     * @param incident the key loss that the moment precedes; null for a moment that the user requested
+     */
+    public static Path addNamed(Path backup, String name, RecordedMoment moment, @Nullable RecordedIncident incident)
+            throws IOException {
+        Path file = PrivateFiles.createSubfolder(backup.resolve(MomentFile.NAMED_FOLDER))
+                .resolve(name + "@" + FileId.withRandomTag(moment.time().getEpochSecond()));
+        PrivateFiles.replaceAtomically(
+                file, format(concat(incident == null ? List.of() : incident.toLines(), moment.headerLines()), moment));
+        return file;
+    }
+}

@@ -1,0 +1,307 @@
+package dev.lockstep.sync.internal.backup.archive;
+
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.LossCandidate;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/**
+ * Decides which moments (restore points) and runs (a shard's snapshot and the writes after it) a backup keeps, and deletes the rest. It
+ * keeps the moments since a cutoff, the last moments of the previous run, and the pinned moments. While no moment is restorable, it keeps
+ * everything. Immutable.
+ *
+ * <p><em>Periodic</em> moments are recorded every second. When the source loses keys (an <em>incident</em>), as by an accidental FLUSHALL,
+ * the backup also saves the preceding moment under a name. The moments before the largest losses are <em>pinned</em>: they do not expire
+ * until the user releases them.
+ *
+ * <p>A <em>segment</em> is a sequence of restorable moments that need the same runs. A named moment is a segment by itself.
+ */
+public final class Retention {
+    /**
+     * The folder's header lists the files that must exist. A file is removed from that list this long before its deletion, so that a slow
+     * copy of the folder, as by tar, misses no listed file.
+     */
+    private static final Duration UNLIST_LEAD_TIME = Duration.ofHours(1);
+
+    private static final String RELEASED_SUFFIX = ".released";
+
+    /**
+     * How precisely the start of a key loss is known, best first. If the start is uncertain, the backup names several candidate moments for
+     * one loss.
+     */
+    private enum Precision {
+        SECONDS,
+        MINUTES,
+        HOURS
+    }
+
+    private final BackupFolder backup;
+    private final List<MomentFile> keptMomentFiles;
+    private final Set<Path> keptRuns = new HashSet<>();
+
+    private Retention(BackupFolder backup, Instant cutoff) {
+        this.backup = backup;
+        Timeline timeline = backup.timeline();
+        List<Timeline.Segment> segments = timeline.periodicSegments();
+        List<Timeline.Segment> kept = new ArrayList<>(segmentsSincePreviousRun(segments));
+        timeline.latest().ifPresent(kept::add);
+        kept.addAll(pinned(timeline));
+        Stream.concat(segments.stream(), timeline.namedSegments().stream())
+                .filter(segment -> !segment.last().time().isBefore(cutoff))
+                .forEach(kept::add);
+
+        Set<Path> needed = kept.stream().map(segment -> segment.file().path()).collect(Collectors.toSet());
+        List<MomentFile> periodicFiles = backup.metadata().periodicMomentFiles;
+        this.keptMomentFiles = backup.momentFiles().stream()
+                .filter(file -> segments.isEmpty()
+                        || needed.contains(file.path())
+                        || !file.last().time().isBefore(cutoff)
+                        || file.path()
+                                .equals(periodicFiles
+                                        .get(periodicFiles.size() - 1)
+                                        .path())) // it may be being written
+                .toList();
+        kept.forEach(segment -> segment.runs().forEach(run -> keptRuns.add(run.folder())));
+        // A run that no moment needs may still hold the last writes before a failure.
+        backup.runs().stream()
+                .filter(run -> segments.isEmpty() || !run.writtenAt().isBefore(cutoff))
+                .forEach(run -> keptRuns.add(run.folder()));
+        timeline.lastPeriodic().ifPresent(last -> last.runs().forEach(this::keepPreviousRun));
+    }
+
+    /** The last segment whose runs differ from the latest segment's, and all after it. If there is none, only the latest. */
+    private static List<Timeline.Segment> segmentsSincePreviousRun(List<Timeline.Segment> segments) {
+        int latest = segments.size() - 1;
+        for (int from = latest - 1; from >= 0; from--) {
+            if (!segments.get(from).runs().equals(segments.get(latest).runs())) {
+                return segments.subList(from, segments.size());
+            }
+        }
+        return segments.subList(Math.max(0, latest), segments.size());
+    }
+
+    /** Keeps the shard's last earlier run that has a usable snapshot (an intact end offset of 0 or more). */
+    private void keepPreviousRun(BackupRun latest) {
+        backup.runs().stream()
+                .filter(run -> run.shard() == latest.shard()
+                        && run.id().compareTo(latest.id()) < 0
+                        && run.intactEndOffset() >= 0)
+                .reduce((earlier, later) -> later)
+                .ifPresent(run -> keptRuns.add(run.folder()));
+    }
+
+    /**
+     * The pinned moments, which never expire. For each {@link Precision}, these are the candidate moments of the largest loss whose start
+     * is known at least that precisely.
+     *
+     * <p>Pinning only the largest loss would not do. A normal daily decline by half also counts as a loss, and begins at the peak key
+     * count, so it would displace every real one.
+     *
+     * <p>The moments before the first and the last replacement of the source are pinned too, since the new server may have more keys.
+     */
+    static List<Timeline.Segment> pinned(Timeline timeline) {
+        List<Timeline.Segment> replaced = beforeReplacements(timeline);
+        return Stream.concat(
+                        Stream.of(Precision.values()).flatMap(precision -> largestLoss(timeline, precision).stream()),
+                        replaced.isEmpty()
+                                ? Stream.empty()
+                                : Stream.of(replaced.get(0), replaced.get(replaced.size() - 1)))
+                .flatMap(segment -> Stream.concat(Stream.of(segment), timeline.candidatesOfSameLoss(segment).stream()))
+                .distinct()
+                .toList();
+    }
+
+    /** The last moments of servers that another has replaced, unless the user has released them. Oldest first. */
+    static List<Timeline.Segment> beforeReplacements(Timeline timeline) {
+        return timeline.namedSegments().stream()
+                .filter(segment -> isBeforeReplacement(segment.file()) && mayBePinned(segment.file()))
+                .toList();
+    }
+
+    private static boolean isBeforeReplacement(MomentFile file) {
+        return file.name().startsWith(RecordedIncident.BEFORE_REPLACEMENT_PREFIX);
+    }
+
+    /** The moment with the highest key count among those that precede a loss of most keys, and that the user has not unpinned. */
+    private static Optional<Timeline.Segment> largestLoss(Timeline timeline, Precision minPrecision) {
+        return timeline.namedSegments().stream()
+                .filter(segment -> mayBePinned(segment.file())
+                        && !isBeforeReplacement(segment.file())
+                        && precision(timeline, segment).compareTo(minPrecision) <= 0)
+                .reduce((earlier, later) ->
+                        later.last().keyCount() >= earlier.last().keyCount() ? later : earlier);
+    }
+
+    private static Precision precision(Timeline timeline, Timeline.Segment moment) {
+        RecordedIncident incident = moment.file().incident();
+        // LAST means that the moment is right before a sudden loss. Otherwise the spread of the candidate moments
+        // gives the precision.
+        if (incident != null && incident.candidate() == LossCandidate.LAST) {
+            return Precision.SECONDS;
+        }
+        List<Instant> times = timeline.candidatesOfSameLoss(moment).stream()
+                .map(segment -> segment.last().time())
+                .toList();
+        boolean isWithinAnHour =
+                times.size() > 1 && times.get(0).plus(Duration.ofHours(1)).isAfter(times.get(times.size() - 1));
+        return isWithinAnHour ? Precision.MINUTES : Precision.HOURS;
+    }
+
+    private static boolean mayBePinned(MomentFile file) {
+        RecordedIncident incident = file.incident();
+        return incident != null && incident.lostMostKeys() && !isReleased(file);
+    }
+
+    static boolean isReleased(MomentFile file) {
+        return Files.exists(releaseMarker(file));
+    }
+
+    /** The name of the larger loss that keeps a moment from being pinned. */
+    public static Optional<String> pinnedInsteadOf(BackupFolder backup, String name) {
+        Timeline timeline = backup.timeline();
+        return timeline.namedSegments().stream()
+                .filter(segment -> segment.file().name().equals(name)
+                        && mayBePinned(segment.file())
+                        && !pinned(timeline).contains(segment))
+                .findFirst()
+                .flatMap(segment -> largestLoss(timeline, precision(timeline, segment)))
+                .map(timeline::uniqueName);
+    }
+
+    private static Path releaseMarker(MomentFile file) {
+        return file.path().resolveSibling(file.path().getFileName() + RELEASED_SUFFIX);
+    }
+
+    /**
+     * Unpins the moment before a loss, and the other candidate moments of that loss. Safe while a backup runs.
+     *
+     * @throws OperatorNeededException if there is no such moment
+     */
+    public static void release(BackupFolder backup, String name) throws IOException {
+        Timeline timeline = backup.timeline();
+        List<RecordedIncident> losses = backup.metadata().namedMomentFiles.stream()
+                .filter(file -> timeline.uniqueName(file).equals(name))
+                .flatMap(file -> Stream.ofNullable(file.incident()))
+                .toList();
+        if (losses.isEmpty()) {
+            throw new OperatorNeededException("Cannot unpin '" + name + "': the backup in " + backup.folder()
+                    + " has no pinned restore point with that name. "
+                    + pinned(timeline).stream()
+                            .findFirst()
+                            .map(segment -> "The pinned restore point is " + timeline.uniqueName(segment))
+                            .orElse("No restore point is pinned"));
+        }
+        for (MomentFile file : backup.metadata().namedMomentFiles) {
+            if (losses.stream().anyMatch(loss -> loss.isSameLoss(file.incident()))) {
+                PrivateFiles.replaceAtomically(releaseMarker(file), "");
+            }
+        }
+    }
+
+    /**
+     * Updates the list of required files in the folder's header.
+     *
+     * @param cutoff moments before it expire
+     * @param firstOpenId moment files with this or a later ID may still grow
+     */
+    public static void updateHeader(BackupArchive archive, BackupFolder backup, Instant cutoff, FileId firstOpenId)
+            throws IOException {
+        Retention upcoming = new Retention(backup, cutoff.plus(UNLIST_LEAD_TIME));
+        Set<Path> restorableNamedFiles = backup.timeline().namedSegments().stream()
+                .map(segment -> segment.file().path())
+                .collect(Collectors.toSet());
+        Map<String, BackupHeader.RequiredFile> requiredFiles = new HashMap<>();
+        for (MomentFile file : upcoming.keptMomentFiles) {
+            // A periodic (unnamed) file is listed once it is closed, and a named one once it is restorable.
+            if (file.name().isEmpty()
+                    ? file.id().compareTo(firstOpenId) < 0
+                    : restorableNamedFiles.contains(file.path())) {
+                requiredFiles.put(
+                        PrivateFiles.relativeName(backup.folder(), file.path()),
+                        new BackupHeader.RequiredFile(
+                                file.sizeBytes(),
+                                file.first().time(),
+                                file.last().time()));
+            }
+        }
+        for (BackupRun run : backup.runs()) {
+            if (upcoming.keptRuns.contains(run.folder())) {
+                RunIndex index = run.index();
+                requiredFiles.put(
+                        PrivateFiles.relativeName(backup.folder(), index.uploadPath()),
+                        new BackupHeader.RequiredFile(0, index.startedAt(), index.startedAt()));
+            }
+        }
+        // A missing file stays listed, and so reported, until its moments would have expired and the backup has newer
+        // snapshots.
+        Instant oldestCurrentSnapshot = backup.timeline().lastPeriodic().stream()
+                .flatMap(last -> last.runs().stream())
+                .map(run -> run.index().startedAt())
+                .min(Comparator.naturalOrder())
+                .orElse(Instant.EPOCH);
+        backup.metadata().missingRequiredFiles.forEach((path, entry) -> {
+            if (!entry.last().isBefore(cutoff) || !entry.last().isBefore(oldestCurrentSnapshot)) {
+                requiredFiles.put(path, entry);
+            }
+        });
+        archive.updateHeader(requiredFiles);
+    }
+
+    /** The cutoffs after which one more run may expire, in order. */
+    public static List<Instant> cutoffsBetween(BackupFolder backup, Instant from, Instant to) {
+        return Stream.concat(
+                        backup.runs().stream()
+                                .map(run -> run.writtenAt().plusMillis(1))
+                                .filter(time -> time.isAfter(from) && time.isBefore(to))
+                                .sorted(),
+                        Stream.of(to))
+                .toList();
+    }
+
+    /**
+     * Deletes the moments that it does not keep, and the runs that no other moment needs.
+     *
+     * @param activeRuns the runs that are being written
+     * @return the runs that it has deleted
+     */
+    public static List<Path> deleteExpired(BackupFolder backup, Instant cutoff, Set<Path> activeRuns)
+            throws IOException {
+        Retention kept = new Retention(backup, cutoff);
+        Set<Path> keptMoments =
+                kept.keptMomentFiles.stream().map(MomentFile::path).collect(Collectors.toSet());
+        List<MomentFile> expiredMomentFiles = backup.momentFiles().stream()
+                .filter(file -> !keptMoments.contains(file.path()))
+                .toList();
+        List<Path> expiredRuns = backup.runs().stream()
+                .map(BackupRun::folder)
+                .filter(run -> !kept.keptRuns.contains(run) && !activeRuns.contains(run))
+                .distinct()
+                .toList();
+        if (!expiredMomentFiles.isEmpty() || !expiredRuns.isEmpty()) {
+            backup.force();
+        }
+        // The moments go first, so that none is ever without its runs.
+        for (MomentFile file : expiredMomentFiles) {
+            Files.deleteIfExists(file.path());
+            Files.deleteIfExists(releaseMarker(file));
+        }
+        for (Path run : expiredRuns) {
+            PrivateFiles.rename(run, PrivateFiles.tempPath(run));
+            PrivateFiles.deleteRecursively(PrivateFiles.tempPath(run));
+        }
+        return expiredRuns;
+    }
+}

@@ -1,0 +1,261 @@
+package dev.lockstep.sync.internal.backup.archive;
+
+import dev.lockstep.format.internal.key.SlotSets;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.SlotRange;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The last-resort restore for a backup without a usable moment (a recorded position of all shards at one time). It restores each shard
+ * independently, from the run (snapshot and later writes) that reaches furthest. For example, if one shard's files are damaged after 10:00
+ * and the others reach 10:30, only that shard loses the last half hour. The result describes each such loss for the user.
+ *
+ * <p>The recorded moments still serve as <em>observations</em> of a shard's offset and slots at a known time.
+ */
+final class Salvage {
+
+    /**
+     * How far one run can restore its shard.
+     *
+     * @param completeUntil the time up to which {@code offset} includes all writes
+     * @param slots the shard's last recorded slots; null if no moment has one of the run's replication IDs
+     */
+    private record ShardCandidate(
+            BackupRun run,
+            long offset,
+            Instant completeUntil,
+            @Nullable ShardSlots slots,
+            Instant slotsObservedAt) {}
+
+    /** One shard's state in a moment. */
+    private record Observation(Instant time, RecordedMoment.ShardState state) {
+        static Observation of(RecordedMoment moment, int shard) {
+            return new Observation(moment.time(), moment.shards().get(shard));
+        }
+
+        long offset() {
+            return state.position().offset();
+        }
+    }
+
+    private Salvage() {}
+
+    /**
+     * @param until no write is taken that came after this time; {@link Instant#MAX} to take all
+     * @return null if no snapshot is that old
+     */
+    static @Nullable RestorePoint findRestorePoint(BackupFolder backup, Instant until) throws IOException {
+        // Step 1: choose the best run of each shard.
+        Map<Integer, ShardCandidate> bestByShard = new TreeMap<>();
+        for (BackupRun run : allRuns(backup)) {
+            ShardCandidate candidate =
+                    run.hasSnapshotFile() ? candidateOf(run, backup.metadata().periodicMomentFiles, until) : null;
+            if (candidate != null) {
+                bestByShard.merge(
+                        run.shard(), candidate, (older, newer) -> isOlderBetter(older, newer, until) ? older : newer);
+            }
+        }
+        // Step 2: assign the slots. If several shards claim a slot, the most recent observation wins.
+        List<ShardCandidate> candidates = new ArrayList<>(bestByShard.values());
+        candidates.sort(Comparator.comparing(ShardCandidate::slotsObservedAt)
+                .thenComparing(ShardCandidate::completeUntil)
+                .reversed());
+
+        List<RestorePoint.Shard> shards = new ArrayList<>();
+        List<String> losses = new ArrayList<>(backup.damage());
+        List<ShardCandidate> selected = new ArrayList<>();
+        Map<Path, String> damage = new LinkedHashMap<>();
+        BitSet uncoveredSlots = SlotSets.all();
+        Instant latest = Instant.EPOCH;
+        for (ShardCandidate candidate : candidates) {
+            ShardSlots knownSlots = candidate.slots == null ? new ShardSlots(List.of(), List.of()) : candidate.slots;
+            BitSet owned = SlotRange.toSet(knownSlots.owned());
+            owned.and(uncoveredSlots);
+            if (owned.isEmpty() && !knownSlots.owned().isEmpty()) {
+                continue; // its slots went to other shards later
+            }
+            uncoveredSlots.andNot(owned);
+            // The shard may have gained slots since its last moment.
+            boolean extendsPastLastMoment =
+                    candidate.completeUntil.isAfter(candidate.slotsObservedAt.plus(MomentLimits.READER_GAP_THRESHOLD));
+            BitSet possiblyImported = extendsPastLastMoment ? SlotSets.all() : SlotRange.toSet(knownSlots.importing());
+            possiblyImported.andNot(owned);
+            shards.add(RestorePoint.Shard.of(
+                    candidate.run,
+                    candidate.run.filesUpTo(candidate.offset, damage::put),
+                    new ShardSlots(SlotRange.of(owned), SlotRange.of(possiblyImported))));
+            // The backup's damage list does not cover runs whose lost index had to be rebuilt.
+            Optional.ofNullable(candidate.run.damage())
+                    .map(Message::toString)
+                    .filter(text -> !losses.contains(text))
+                    .ifPresent(losses::add);
+            boolean isOneOfSeveral =
+                    candidate.slots == null ? candidates.size() > 1 : !knownSlots.equals(ShardSlots.ALL);
+            losses.add("Writes to " + BackupRun.SHARD_PREFIX + candidate.run.shard() + " after "
+                    + candidate.completeUntil
+                    + (isOneOfSeveral ? ", and any keys that migrated to that shard after" + " that time" : ""));
+            selected.add(candidate);
+            latest = candidate.completeUntil.isAfter(latest) ? candidate.completeUntil : latest;
+        }
+        // If reading has revealed new damage, start again: that candidate ends earlier than assumed, and another run
+        // may now reach further. Only files with checksum marker lines count, since only those show where the damage
+        // begins.
+        List<Path> newlyDamaged = damage.keySet().stream()
+                .filter(file -> RunFile.hasMarkers(file)
+                        && !backup.metadata().damagedFiles.contains(file))
+                .toList();
+        if (!newlyDamaged.isEmpty()) {
+            return findRestorePoint(backup.withDamaged(newlyDamaged), until);
+        }
+        losses.addAll(damage.values());
+        if (!uncoveredSlots.isEmpty() && candidates.stream().allMatch(candidate -> candidate.slots != null)) {
+            losses.add("The keys in slots " + SlotRange.abbreviate(SlotRange.of(uncoveredSlots))
+                    + ", which have no usable snapshot, and any keys that were migrating to their shard");
+        }
+        return shards.isEmpty()
+                ? null
+                : new RestorePoint(
+                        latest, /* exact= */ false, /* name= */ null, shards, flushWarnings(selected), losses);
+    }
+
+    /** Warns of each candidate that replays a flush. Reads all their AOF files. */
+    private static List<String> flushWarnings(List<ShardCandidate> candidates) throws IOException {
+        List<String> warnings = new ArrayList<>();
+        for (ShardCandidate candidate : candidates) {
+            candidate.run.findFlush(
+                    candidate.offset,
+                    (command, before) -> warnings.add("Restoring with --salvage replays a " + command + " on "
+                            + BackupRun.SHARD_PREFIX
+                            + candidate.run.shard() + ", which deletes keys. To stop before that command, choose "
+                            + before.time() + " or an earlier time with --until"));
+        }
+        return warnings;
+    }
+
+    /** Oldest first, including those that have lost their index. */
+    private static List<BackupRun> allRuns(BackupFolder backup) throws IOException {
+        List<BackupRun> runs = new ArrayList<>(backup.runs());
+        for (UnindexedRun run : backup.metadata().unindexedRuns) {
+            run.rebuild(backup.metadata().damagedFiles).ifPresent(runs::add);
+        }
+        runs.sort(Comparator.comparing(BackupRun::id));
+        return runs;
+    }
+
+    /**
+     * Whether the older of a shard's two runs restores more. Runs overlap, so the newer may end first. Offsets are compared under the same
+     * replication ID, and times otherwise. A negative intact end offset means an unusable snapshot.
+     */
+    private static boolean isOlderBetter(ShardCandidate older, ShardCandidate newer, Instant until) {
+        boolean mayEndEarly = newer.run.damage() != null || startedAfter(newer.run, until);
+        boolean goesFurther =
+                older.run.index().lastReplicationId().equals(newer.run.index().lastReplicationId())
+                        ? older.offset > newer.offset
+                        : mayEndEarly && older.completeUntil.isAfter(newer.completeUntil);
+        return older.run.intactEndOffset() >= 0 && (newer.run.intactEndOffset() < 0 || goesFurther);
+    }
+
+    private static boolean startedAfter(BackupRun run, Instant until) {
+        return run.index().startedAt().isAfter(until);
+    }
+
+    /**
+     * Determines how far a run can restore its shard without writes after {@code until}.
+     *
+     * <p>Returns null for a run that started after {@code until}, unless an earlier moment lies within it: a snapshot arrives some time
+     * after the server took it.
+     */
+    private static @Nullable ShardCandidate candidateOf(BackupRun run, List<MomentFile> files, Instant until)
+            throws IOException {
+        Observation last = lastObservation(run, files, observation -> !observation.time.isAfter(until));
+        // On the lineage means that the run had the observed replication ID at the observed offset.
+        boolean isMomentInRun = last != null && run.index().isOnLineage(last.state.position());
+        if (startedAfter(run, until) && !isMomentInRun) {
+            return null;
+        }
+        // Start from the end of the run's undamaged part. If the run goes on past the time limit, go back to the last
+        // marker (an AOF line with an offset and the time of writing) within the limit.
+        long end = Math.max(run.startOffset(), run.intactEndOffset());
+        long offset = end;
+        Instant arrivedAt = run.writtenAt(end);
+        EndMarker marker = run.writtenAt().isAfter(until) ? run.lastMarkerUpTo(until) : null;
+        if (marker != null && marker.offset() < end) {
+            offset = marker.offset();
+            arrivedAt = marker.time();
+        }
+        if (last == null) {
+            return new ShardCandidate(
+                    run, offset, estimateCompleteUntil(run, files, offset, arrivedAt), null, Instant.EPOCH);
+        }
+        // A moment may prove that further writes happened before the limit, although they arrived after it.
+        if (isMomentInRun && last.offset() > offset) {
+            offset = Math.min(end, last.offset());
+            arrivedAt = run.writtenAt(offset);
+        }
+        boolean endsAtMoment = isMomentInRun && last.offset() == offset;
+        return new ShardCandidate(
+                run,
+                offset,
+                endsAtMoment ? last.time : estimateCompleteUntil(run, files, offset, arrivedAt),
+                last.state.slots(),
+                last.time);
+    }
+
+    /**
+     * Estimates the time up to which an offset includes all of the source's writes. If the backup was not lagging, that is the time at
+     * which the offset arrived. After a slow snapshot or with a lagging stream, it is the later of the snapshot's creation and the last
+     * observation at or below the offset.
+     */
+    private static Instant estimateCompleteUntil(BackupRun run, List<MomentFile> files, long offset, Instant arrivedAt)
+            throws IOException {
+        Observation atArrival = lastObservation(run, files, observation -> !observation.time.isAfter(arrivedAt));
+        if (offset > run.startOffset() && (atArrival == null || atArrival.offset() <= offset)) {
+            return arrivedAt;
+        }
+        Observation covered = lastObservation(
+                run, files, observation -> !observation.time.isAfter(arrivedAt) && observation.offset() <= offset);
+        Optional<Instant> snapshotTime = SnapshotOrigin.read(run.folder())
+                .map(SnapshotOrigin::createdAt)
+                .filter(time -> !time.isAfter(arrivedAt));
+        return Stream.concat(Stream.ofNullable(covered).map(Observation::time), snapshotTime.stream())
+                .max(Comparator.naturalOrder())
+                .orElse(arrivedAt);
+    }
+
+    /**
+     * The last observation of the run's shard that meets the condition; null if there is none. Within a file, once the condition is false
+     * it must be false for all later moments.
+     */
+    private static @Nullable Observation lastObservation(
+            BackupRun run, List<MomentFile> files, Predicate<Observation> condition) throws IOException {
+        for (int i = files.size() - 1; i >= 0; i--) {
+            MomentFile file = files.get(i);
+            List<String> replicationIds = file.first().replicationIds();
+            int shard = IntStream.range(0, replicationIds.size())
+                    .filter(index -> run.index().hasReplicationId(replicationIds.get(index)))
+                    .findFirst()
+                    .orElse(-1);
+            if (shard >= 0 && condition.test(Observation.of(file.first(), shard))) {
+                return file.readAll().moments().stream()
+                        .map(moment -> Observation.of(moment, shard))
+                        .filter(condition)
+                        .reduce(Observation.of(file.first(), shard), (earlier, later) -> later);
+            }
+        }
+        return null;
+    }
+}

@@ -1,0 +1,313 @@
+package dev.lockstep.sync.internal.backup.load;
+
+import dev.lockstep.format.internal.command.AllowedLosses;
+import dev.lockstep.format.internal.command.EffectDecision;
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.command.ReplicationUnit;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.failure.StreamStopsException;
+import dev.lockstep.format.internal.file.DataFile;
+import dev.lockstep.format.internal.file.VerifiedFile;
+import dev.lockstep.format.internal.file.VerifiedServerData;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.rdb.ModuleData;
+import dev.lockstep.format.internal.rdb.SnapshotBytes;
+import dev.lockstep.sync.internal.backup.memory.MemoryGuard;
+import dev.lockstep.sync.internal.transfer.apply.SnapshotCopier;
+import dev.lockstep.sync.internal.transfer.apply.SnapshotInspector;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import dev.lockstep.sync.internal.transfer.target.TargetRefusedException;
+import dev.lockstep.topology.SlotRange;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.concurrent.locks.Lock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One pass over a server's RDB and AOF files: either a dry run that checks them against the target, or the actual load. Confined to one
+ * thread.
+ */
+final class FilePass {
+
+    /**
+     * The destination and settings of a pass.
+     *
+     * @param selection the keys to take from this server, and their names in the target
+     * @param dryRun receives the writes instead of the target; null to load
+     * @param filter restricts the pass to a part of the selected keys; null to replay all of them
+     * @param allowsEviction whether the target may evict keys during the load
+     * @param tempKeyLock held while a temporary key exists whose name another server's pass may need too
+     */
+    record Target(
+            TargetNodes primaries,
+            CopyContext context,
+            KeySelection selection,
+            @Nullable TargetCheck dryRun,
+            @Nullable ReplayFilter filter,
+            MemoryGuard memoryGuard,
+            boolean allowsEviction,
+            Lock tempKeyLock) {}
+
+    /**
+     * Thrown if an AOF command reads one of Lockstep's temporary keys. That happens if the files' server was itself the target of a copy,
+     * which builds large values in such keys. A load normally skips these keys, so the dry run must be repeated with them included.
+     */
+    static final class TempKeysNeededException extends RuntimeException {}
+
+    private final Target target;
+    /** Gives keys and hash fields provisional expiry times far in the future, so that they do not expire during the replay. */
+    private final LoadExpiries expiries;
+
+    private final ProgressSink progress;
+    /** Finds the standard name of a command that the files have under a {@code rename-command} name, by querying the target. */
+    private final CommandResolver resolver;
+
+    private final FunctionLibraryTracker libraries = new FunctionLibraryTracker();
+    /** The target's names for commands renamed by {@code rename-command}, keyed by standard name. */
+    private final Map<String, byte[]> targetCommandNames = new HashMap<>();
+
+    private final Map<String, byte[]> scriptsBySha = new HashMap<>();
+
+    FilePass(Target target, LoadExpiries expiries, ProgressSink progress) {
+        this.target = target;
+        this.expiries = expiries;
+        this.progress = progress;
+        this.resolver = new CommandResolver(target.primaries().recordsConnection());
+    }
+
+    /**
+     * Replays each file's snapshot and commands. Function libraries are only collected, not loaded.
+     *
+     * @return the code of the libraries that exist at the end of the files, by name
+     * @throws OperatorNeededException with the file and position of data that cannot be loaded
+     */
+    Map<String, byte[]> run(VerifiedServerData server) throws RetryLaterException, InterruptedException {
+        // The "secret names" are the names that the source assigned with rename-command.
+        targetCommandNames.putAll(resolver.findSharedRenames(server.server().secretNames()));
+        for (VerifiedFile file : server.files()) {
+            if (file.hasSnapshot()) {
+                try {
+                    new SnapshotPass().run(file);
+                } catch (IOException e) {
+                    throw DataFile.readFailure(file.file().path(), e);
+                }
+            }
+            applyCommands(file, server.server().slots());
+        }
+        return libraries.codeByName();
+    }
+
+    private void applyCommands(VerifiedFile file, @Nullable BitSet slots)
+            throws RetryLaterException, InterruptedException {
+        CopyContext context = target.context();
+        FilePlanner planner = new FilePlanner(
+                context.targetCapabilities(),
+                context.targetFormat(),
+                new AllowedLosses(context.allowedLosses(), context.warnings()),
+                target.selection(),
+                context.wallClockMillis(),
+                expiries.keyTimes(),
+                expiries.fieldTimes());
+        long[] reportedPosition = {file.snapshotEnd()};
+        try (AofCommandApplier applier = new AofCommandApplier(target, planner)) {
+            OpaqueCommandForwarder forwarder = new OpaqueCommandForwarder(target, applier, resolver, scriptsBySha);
+            AofCommandReader.forEach(file, (unit, index) -> {
+                applier.setValueProgress(fraction -> {
+                    long position = unit.startOffset() + (long) (fraction * (unit.endOffset() - unit.startOffset()));
+                    if (position > reportedPosition[0]) {
+                        progress.advanceWithinValue(position - reportedPosition[0]);
+                        reportedPosition[0] = position;
+                    }
+                });
+                try {
+                    if (!trimsOnlyOtherSlots(unit.command(index), slots)) {
+                        applyCommand(unit, index, applier, forwarder);
+                    }
+                } catch (StreamStopsException e) {
+                    throw new OperatorNeededException(e.reason()
+                            + (context.selection().isAll()
+                                    ? ""
+                                    : ". If your key or database filters are the cause, load the files"
+                                            + " unfiltered into a spare server, and sync the keys you need"
+                                            + " from there"));
+                }
+                progress.advance(unit.endOffset() - reportedPosition[0]);
+                reportedPosition[0] = unit.endOffset();
+            });
+            applier.flushAndAwait();
+        } catch (TargetRefusedException e) {
+            throw AofCommandReader.loadError(
+                    file, e.position() < 0 ? reportedPosition[0] : e.position(), e.getMessage());
+        }
+        expiries.recordFieldTimes(planner.wroteProvisionalFieldTimes());
+    }
+
+    /** Such a command would cost a scan of the target, and remove nothing. */
+    private static boolean trimsOnlyOtherSlots(RespCommand args, @Nullable BitSet slots) {
+        return slots != null
+                && args.argEquals(0, "TRIMSLOTS")
+                && !SlotRange.toSet(EffectDecision.slotRanges(args)).intersects(slots);
+    }
+
+    /** Applies the command at this index of a unit (a single command or a transaction). */
+    private void applyCommand(
+            ReplicationUnit unit, int index, AofCommandApplier applier, OpaqueCommandForwarder forwarder)
+            throws RetryLaterException, InterruptedException {
+        RespCommand original = unit.command(index);
+        RespCommand resolved = resolver.resolve(original);
+        ReplayFilter filter = target.filter();
+        RespCommand command = filter == null ? resolved : filter.apply(unit.database(index), resolved, resolver);
+        if (command == null) {
+            return;
+        }
+        ReplicationUnit resolvedUnit = command == original ? unit : unit.withCommand(index, command);
+        if (!target.selection().mapping().staging().includesTempKeys()
+                && skipsTempKeys(unit.database(index))
+                && FilePlanner.readsCopyTempKey(command)) {
+            throw new TempKeysNeededException();
+        }
+        // FUNCTION commands, SWAPDB, scripts and module commands have special handlers. Any other command is applied
+        // under the name by which the target knows it (null for its standard name).
+        if (!libraries.tryApply(command)
+                && !trySwapStagedKeys(command, applier)
+                && !forwarder.tryForward(resolvedUnit, index)) {
+            applier.apply(
+                    resolvedUnit,
+                    index,
+                    resolved == original ? targetCommandNames.get(command.name()) : original.bytes(0));
+        }
+    }
+
+    /** Outside database 0, a load of all keys takes a copy's temporary keys like any others. */
+    private boolean skipsTempKeys(int database) {
+        return database == 0
+                || (!target.selection().isAll() && target.selection().hasSourceDatabase(database));
+    }
+
+    /**
+     * A load normally builds its keys under temporary (staged) names. This emulates SWAPDB on the staged keys only,
+     * since the real command would also swap the target's existing keys. Returns whether it handled the command.
+     */
+    private boolean trySwapStagedKeys(RespCommand command, AofCommandApplier applier)
+            throws RetryLaterException, InterruptedException {
+        KeySelection selection = target.selection();
+        if (!command.argEquals(0, "SWAPDB")
+                || !selection.mapping().staging().stagesAllKeys()
+                || selection.skippedKeys() != null) {
+            return false;
+        }
+        int first = selection.databaseAtTarget(Math.toIntExact(command.number(1)));
+        int second = selection.databaseAtTarget(Math.toIntExact(command.number(2)));
+        if (first == second || Math.max(first, second) >= target.context().databaseCount()) {
+            return false;
+        }
+        TargetCheck dryRun = target.dryRun();
+        if (dryRun == null) {
+            applier.flushAndAwait();
+            new StagedKeys(target.primaries(), selection.mapping().staging(), progress).swapDatabases(first, second);
+        } else {
+            // Check the permissions that the emulation needs. After a swap, the memory estimate can no longer track
+            // individual keys.
+            dryRun.requireKeyCommands("RENAME KEY", "MOVE 1");
+            dryRun.memory().forgetAll();
+        }
+        return true;
+    }
+
+    /** The part of the pass that concerns one snapshot. */
+    private final class SnapshotPass implements SnapshotCopier.Callbacks {
+
+        private final CopyContext context = target.context();
+        private long reportedPosition;
+
+        void run(VerifiedFile file) throws IOException, RetryLaterException, InterruptedException {
+            try {
+                copy(file.snapshot());
+                onAcknowledged(file.snapshotEnd());
+            } catch (TargetRefusedException e) {
+                throw new OperatorNeededException(
+                        file.file().path() + " cannot be loaded at "
+                                + new SnapshotInspector(file.snapshot())
+                                        .describeErrorAt(e.position(), String.valueOf(e.getMessage())),
+                        e);
+            } catch (OperatorNeededException e) {
+                throw new OperatorNeededException(file.file().path() + " cannot be loaded. " + e.getMessage(), e);
+            }
+        }
+
+        private void copy(SnapshotBytes snapshot) throws IOException, RetryLaterException, InterruptedException {
+            SnapshotCopier copier = new SnapshotCopier(
+                    snapshot,
+                    target.primaries(),
+                    context.targetFormat(),
+                    context.databaseCount(),
+                    target.selection(),
+                    context.allowedLosses(),
+                    context.warnings());
+            copier.setExpiryMapping(
+                    expiries::mapSnapshotExpiry, expiries.areProvisional() ? expiries.fieldTimes() : null);
+            copier.setAdmission(target.memoryGuard());
+            copier.setLargeValueLocks(context::largeValueLock);
+            TargetCheck dryRun = target.dryRun();
+            if (dryRun != null) {
+                copier.enableDryRun(dryRun);
+            }
+            // Start at the beginning of the snapshot (position 0).
+            copier.run(0, this);
+            if (dryRun != null) {
+                dryRun.memory().addSourceUsedBytes(copier.facts().number("used-mem", 0));
+            }
+            expiries.recordFieldTimes(copier.wroteProvisionalFieldTimes());
+            copier.facts()
+                    .skippedModuleTypes()
+                    .forEach(type -> context.warnings().accept(ModuleData.notCopiedWarning(type)));
+        }
+
+        @Override
+        public boolean acceptKey(int database, ByteBuffer name) {
+            DatabaseKey key = new DatabaseKey(database, name);
+            if (target.selection().databaseAtTarget(database) >= context.databaseCount() && !key.isMetadataKey()) {
+                throw new OperatorNeededException("There is no database for the " + key + ": the target has only "
+                        + (context.databaseCount() == 1 ? "database 0" : context.databaseCount() + " databases")
+                        + ". Map the key's database to another with --map-database, or leave it out of --databases");
+            }
+            ReplayFilter filter = target.filter();
+            return filter == null || filter.replays(key);
+        }
+
+        @Override
+        public void onLibrary(byte @Nullable [] code) {
+            if (code != null) {
+                libraries.add(code);
+            }
+        }
+
+        @Override
+        public boolean shouldSendLibrary() {
+            return false;
+        }
+
+        @Override
+        public void onAcknowledged(long position) throws RetryLaterException, InterruptedException {
+            progress.advance(newBytesUpTo(position));
+        }
+
+        @Override
+        public void onValueSent(long start, long end, double fraction)
+                throws RetryLaterException, InterruptedException {
+            progress.advanceWithinValue(newBytesUpTo(start + (long) ((end - start) * fraction)));
+        }
+
+        private long newBytesUpTo(long position) {
+            long bytes = Math.max(0, position - reportedPosition);
+            reportedPosition += bytes;
+            return bytes;
+        }
+    }
+}

@@ -1,0 +1,416 @@
+package dev.lockstep.sync.internal.backup.load;
+
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.LoadListener;
+import dev.lockstep.sync.LoadResult;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.backup.memory.TargetFullException;
+import dev.lockstep.sync.internal.transfer.apply.ExistingKeys;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.state.LeaseKeeper;
+import dev.lockstep.sync.internal.transfer.state.TargetStore;
+import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import dev.lockstep.sync.internal.transfer.target.TargetRefusedException;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.topology.internal.NetworkThreads;
+import java.lang.ref.Reference;
+import java.time.Duration;
+
+/**
+ * Runs one load of RDB and AOF files into a target: verifies the files, acquires the lease, does a dry run, and loads, with retries. Single
+ * use. Confined to one thread.
+ *
+ * <p>Besides the data, a load writes four kinds of keys for its own use:
+ *
+ * <ul>
+ *   <li>The <em>lease</em>: an expiring lock that keeps other loads and copies (sync jobs) out of the target.
+ *   <li>The <em>unfinished marker</em>: it exists while the data is incomplete, so that a later load can detect that.
+ *   <li><em>Temporary keys</em>, in which values are built before a rename. After a failure they are called <em>leftovers</em>.
+ *   <li>The <em>WAIT markers</em> of {@code ReplicaWait}: one dummy key per primary, so that WAIT has a write to wait for.
+ * </ul>
+ */
+public final class LoadRun {
+    /* A failover may lose the target's last writes, and no AOF command may run twice. So a retry does not resume: it removes the loaded
+     * keys and loads the files again.
+     *
+     * The option --existing says what happens to keys that the target already has: FAIL refuses to load, KEEP adds only the missing keys,
+     * REPLACE deletes the selected keys first, and WIPE deletes all keys first. */
+
+    private static final int MAX_ATTEMPTS = 3;
+    private static final long POLL_MILLIS = 200;
+    private static final int REQUIRED_STABLE_POLLS = 10;
+    private static final Duration RESHARDING_TIMEOUT = Duration.ofMinutes(10);
+
+    /** Heap that is kept allocated during the dry run, so that a load that would barely fit fails before the target changes. */
+    private static final int RESERVE_BYTES = 4 << 20;
+
+    private static final String PARTIAL_LOAD_ADVICE =
+            "The target contains only part of the data, and some keys may have the wrong TTL."
+                    + " Repeat the load with --existing replace";
+    private static final String PARTIAL_KEEP_ADVICE =
+            "The target's existing keys were not modified, but some of the missing keys may have"
+                    + " been loaded. Repeat the load with --existing keep";
+
+    private final CopyOptions options;
+    private final LoadOptions loadOptions;
+    private final LoadReporter reporter;
+    private boolean targetChanged;
+
+    public LoadRun(CopyOptions options, LoadOptions loadOptions, LoadListener listener) {
+        this.options = options;
+        this.loadOptions = loadOptions;
+        this.reporter = new LoadReporter(listener);
+    }
+
+    /**
+     * Runs the load.
+     *
+     * @param writesData false to stop after the dry run
+     */
+    public LoadResult run(LoadSource source, Deployment target, boolean writesData) throws InterruptedException {
+        try (NetworkThreads threads = NetworkThreads.start();
+                ServerAccess access = ServerAccess.open(target, threads, "lockstep-target");
+                LoadFiles files = new LoadFiles(source.findFiles(reporter::warn), reporter)) {
+            files.verify();
+            if (!loadOptions.salvages() && !files.damageMessages().isEmpty()) {
+                throw new OperatorNeededException(String.join(".\n", files.damageMessages())
+                        + ".\nThe target is unchanged. " + source.damageAdvice(files.damagedFiles()));
+            }
+            return checkAndLoad(files, access, writesData);
+        } catch (OperatorNeededException e) {
+            throw SyncException.from(e);
+        } finally {
+            reporter.flushWarnings();
+        }
+    }
+
+    private LoadResult checkAndLoad(LoadFiles files, ServerAccess target, boolean writesData)
+            throws InterruptedException {
+        CopyContext context =
+                new CopyContext(target, "files", options, reporter::warn, System::nanoTime, System::currentTimeMillis);
+        // Permits are extra keys by which a copy blocks late writes of its lost connections. A load cannot use them,
+        // because it counts the target's keys and swaps databases outside of transactions.
+        context.fence().disablePermits();
+        // With --existing keep, this reports the keys that are not loaded because the target already has them.
+        KeptKeyReporter keptKeys = new KeptKeyReporter(reporter.listener());
+        TargetLoader loader = new TargetLoader(context, files, loadOptions, keptKeys);
+        try (LeaseKeeper leaseKeeper = acquireLease(loader, context, writesData)) {
+            UnfinishedLoadMarker unfinishedMarker;
+            long targetKeyCount;
+            try (TargetNodes primaries = context.connect()) {
+                unfinishedMarker = new UnfinishedLoadMarker(primaries, context);
+                targetKeyCount = dryRun(loader, primaries, unfinishedMarker, context, leaseKeeper, writesData);
+            }
+            if (!writesData) {
+                keptKeys.summary(false).ifPresent(reporter::warn);
+                return files.toResult(0, targetKeyCount);
+            }
+            boolean done = false;
+            try {
+                LoadResult result = loadWithRetries(loader, keptKeys, unfinishedMarker, context, leaseKeeper);
+                done = true;
+                return result;
+            } catch (TargetFullException e) {
+                if (options.existing == Existing.KEEP) {
+                    throw e;
+                }
+                removeLoaded(loader, unfinishedMarker, context);
+                throw new SyncException(
+                        e.getMessage()
+                                + ".\nThe keys loaded so far were deleted, so the target has none of the selected keys",
+                        e);
+            } finally {
+                if (targetChanged && !done) {
+                    removeTemporaryKeys(loader, unfinishedMarker, context);
+                }
+            }
+        } catch (RetryLaterException | OperatorNeededException | TargetRefusedException | TargetFullException e) {
+            throw new SyncException(
+                    withoutFullStop(e) + ".\n" + (targetChanged ? partialAdvice(loader) : "The target is unchanged"),
+                    e);
+        } catch (InterruptedException e) {
+            if (targetChanged) {
+                reporter.warn(partialAdvice(loader));
+            }
+            throw e;
+        }
+    }
+
+    /**
+     * Acquires the lease, which a server at its maxmemory refuses to store. A killed load may have filled the server with temporary
+     * keys. So this removes them without the lease, and tries once more.
+     */
+    private LeaseKeeper acquireLease(TargetLoader loader, CopyContext context, boolean writesData)
+            throws RetryLaterException, InterruptedException {
+        for (boolean mayClean = writesData; ; mayClean = false) {
+            try {
+                return LeaseKeeper.start(context);
+            } catch (OperatorNeededException e) {
+                if (!(e.getCause() instanceof RetryLaterException cause && cause.code() == ErrorCode.OOM)) {
+                    throw e;
+                }
+                if (!mayClean) {
+                    throw new OperatorNeededException(
+                            withoutFullStop(e) + ". Raise the target's maxmemory, or delete keys"
+                                    + (writesData
+                                            ? ""
+                                            : ". If an earlier load was killed, run that command again to remove its temporary keys"),
+                            e);
+                }
+            }
+            try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
+                // Delete only while no other process holds the lease. recordsConnection() leads to the owner of slot
+                // 0, which stores the lease.
+                context.lease().awaitNoOwner(primaries.recordsConnection());
+                loader.removeStagedKeys(
+                        primaries, bytes -> context.lease().awaitNoOwner(primaries.recordsConnection()));
+            }
+        }
+    }
+
+    /**
+     * Deletes the loaded keys after the target has run out of memory. The partial data is of no use, and would leave the target nearly
+     * full.
+     */
+    private static void removeLoaded(TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, CopyContext context)
+            throws RetryLaterException, InterruptedException {
+        try (TargetNodes primaries = context.connect()) {
+            if (loader.hasWrittenFinalNames()) {
+                loader.removeSelected(primaries, bytes -> {});
+            }
+            unfinishedMarker.clear(primaries);
+        }
+    }
+
+    private String partialAdvice(TargetLoader loader) {
+        if (options.existing == Existing.FAIL && !loader.hasWrittenFinalNames()) {
+            return "No key was loaded. Repeat the load";
+        }
+        return options.existing == Existing.KEEP ? PARTIAL_KEEP_ADVICE : PARTIAL_LOAD_ADVICE;
+    }
+
+    private static String withoutFullStop(Exception failure) {
+        return String.valueOf(failure.getMessage()).replaceFirst("\\.$", "");
+    }
+
+    /** Removes the WAIT markers and temporary keys after a failed load. Only warns if that fails too. */
+    private void removeTemporaryKeys(TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, CopyContext context) {
+        try (TargetNodes primaries = context.connect()) {
+            ReplicaWait.removeMarkers(primaries);
+            loader.removeLeftovers(primaries, bytes -> {});
+            if (!loader.hasWrittenFinalNames() && !unfinishedMarker.existedAtStart()) {
+                unfinishedMarker.clear(primaries);
+            }
+            return;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
+            // The load's own failure is more informative, so this one only causes the warning below.
+        }
+        reporter.warn("Cannot clean up after the failed load, so temporary keys with the prefix 'lockstep:' may remain"
+                + " on the target. Run the same command again to remove them");
+    }
+
+    /**
+     * Checks that the target can take the files. It changes no user data, but before a real load it deletes the leftovers of an earlier
+     * one.
+     *
+     * @return the number of keys in the target, without the lease and the unfinished marker
+     */
+    private long dryRun(
+            TargetLoader loader,
+            TargetNodes primaries,
+            UnfinishedLoadMarker unfinishedMarker,
+            CopyContext context,
+            LeaseKeeper leaseKeeper,
+            boolean writesData)
+            throws RetryLaterException, InterruptedException {
+        // Throws if the target's registry of copies lists one that conflicts with this load.
+        context.lease().registry().register(primaries.recordsConnection());
+        if (options.existing == Existing.FAIL) {
+            new ExistingKeys(primaries, context).requireNone(ExistingKeys.Operation.LOAD);
+        }
+        if (options.existing == Existing.KEEP) {
+            // KEEP would preserve the partial data of an earlier unfinished load, so this throws or warns if there was
+            // one.
+            unfinishedMarker.checkForKeep();
+        }
+        reporter.beginPhase(LoadListener.Phase.CHECK, loader.files().totalBytes());
+        // A load with --existing keep sets no marker.
+        boolean mayHaveLeftovers = options.existing == Existing.KEEP
+                || (unfinishedMarker.existedAtStart() && options.existing != Existing.WIPE);
+        if (mayHaveLeftovers && writesData) {
+            // They would count against the free memory.
+            loader.removeLeftovers(primaries, progressSink(primaries, leaseKeeper));
+            loader.removeStagedKeys(primaries, progressSink(primaries, leaseKeeper));
+        } else if (mayHaveLeftovers) {
+            loader.warnOfLeftovers(primaries, progressSink(primaries, leaseKeeper));
+        }
+        byte[] reserve = new byte[RESERVE_BYTES];
+        try {
+            if (!loader.check(primaries, progressSink(primaries, leaseKeeper)).isCertainToFit()) {
+                reporter.listener().memoryUnknown();
+            }
+        } finally {
+            Reference.reachabilityFence(reserve);
+        }
+        if (options.existing == Existing.WIPE) {
+            new ExistingKeys(primaries, context).warnOfWipe();
+        } else if (options.existing == Existing.REPLACE && !writesData) {
+            new ExistingKeys(primaries, context).warnOfReplace();
+        }
+        return primaries.keyCount() - MetadataKeys.LEASE_KEY_COUNT - (unfinishedMarker.existedAtStart() ? 1 : 0);
+    }
+
+    private LoadResult loadWithRetries(
+            TargetLoader loader,
+            KeptKeyReporter keptKeys,
+            UnfinishedLoadMarker unfinishedMarker,
+            CopyContext context,
+            LeaseKeeper leaseKeeper)
+            throws RetryLaterException, InterruptedException {
+        for (int attempt = 1; ; attempt++) {
+            try (TargetNodes primaries = attempt == 1 ? connect(context) : connectWhenSlotsStable(context)) {
+                reporter.beginPhase(LoadListener.Phase.LOAD, loader.files().totalBytes());
+                targetChanged = true;
+                new TargetStore(primaries).deleteCopyRecords(); // a stopped copy must not resume on other data
+                if (options.existing == Existing.WIPE) {
+                    new ExistingKeys(primaries, context).wipe();
+                } else if (options.existing == Existing.REPLACE
+                        || (options.existing == Existing.FAIL && loader.hasWrittenFinalNames())) {
+                    loader.removeSelected(primaries, progressSink(primaries, leaseKeeper));
+                }
+                if (options.existing != Existing.KEEP) {
+                    unfinishedMarker.set(primaries);
+                }
+                if (attempt > 1 || options.existing != Existing.KEEP) {
+                    loader.removeLeftovers(primaries, progressSink(primaries, leaseKeeper));
+                }
+                ConcurrentWrites concurrentWrites = new ConcurrentWrites();
+                long expired = loader.load(
+                        primaries,
+                        options.existing == Existing.KEEP ? keptKeys : concurrentWrites,
+                        progressSink(primaries, leaseKeeper));
+                awaitReplicas(primaries, context);
+                leaseKeeper.throwIfFailed();
+                if (options.existing != Existing.KEEP) {
+                    unfinishedMarker.clear(primaries);
+                }
+                concurrentWrites.requireNone();
+                keptKeys.summary(true).ifPresent(reporter::warn);
+                return loader.files().toResult(expired, releaseAndCountKeys(primaries, leaseKeeper));
+            } catch (RetryLaterException e) {
+                if (e.code() == ErrorCode.OOM) {
+                    throw new OperatorNeededException(withoutFullStop(e) + ". Raise the target's maxmemory", e);
+                }
+                if (attempt == MAX_ATTEMPTS) {
+                    throw e;
+                }
+                reporter.warn("Restarting the load, because " + e.getMessage());
+            }
+        }
+    }
+
+    /** Connects, retrying until the timeout so as to outlast a failover. */
+    private static TargetNodes connect(CopyContext context) throws RetryLaterException, InterruptedException {
+        long startNanos = context.nowNanos();
+        while (true) {
+            try {
+                return connectWritable(context, /* requireStableSlots= */ false);
+            } catch (RetryLaterException e) {
+                if (context.nowNanos() - startNanos > context.timeout().toNanos()) {
+                    throw e;
+                }
+                Thread.sleep(POLL_MILLIS);
+            }
+        }
+    }
+
+    /** Also waits for the end of a resharding. That takes several polls, since slots look stable briefly after each migration. */
+    private TargetNodes connectWhenSlotsStable(CopyContext context) throws RetryLaterException, InterruptedException {
+        long startNanos = context.nowNanos();
+        for (int stablePolls = 0;
+                stablePolls < REQUIRED_STABLE_POLLS
+                        && context.targetCapabilities().sharded();
+                Thread.sleep(POLL_MILLIS)) {
+            try {
+                connectWritable(context, /* requireStableSlots= */ true).close();
+                stablePolls++;
+            } catch (RetryLaterException e) {
+                if (!e.areSlotsMoving()) {
+                    break;
+                }
+                if (context.nowNanos() - startNanos > RESHARDING_TIMEOUT.toNanos()) {
+                    throw e;
+                }
+                stablePolls = 0;
+                reporter.warn("The target cluster is migrating slots. Waiting up to " + RESHARDING_TIMEOUT.toMinutes()
+                        + " minutes for the migration to finish");
+            }
+        }
+        return connect(context);
+    }
+
+    /**
+     * Connects, and verifies that every primary accepts writes. Deleting the WAIT markers serves as the harmless test write.
+     *
+     * @param requireStableSlots whether to fail while a slot is migrating or importing
+     */
+    private static TargetNodes connectWritable(CopyContext context, boolean requireStableSlots)
+            throws RetryLaterException, InterruptedException {
+        TargetNodes primaries = context.connect();
+        try {
+            if (requireStableSlots) {
+                TargetKeyScan.requireNoOpenSlots(primaries);
+            }
+            ReplicaWait.removeMarkers(primaries);
+            return primaries;
+        } catch (RetryLaterException | RuntimeException | InterruptedException e) {
+            primaries.close();
+            throw e;
+        }
+    }
+
+    /** Reports progress, and ends the load if the lease or a primary is lost. */
+    private ProgressSink progressSink(TargetNodes primaries, LeaseKeeper leaseKeeper) {
+        return bytes -> {
+            if (reporter.advance(bytes)) {
+                leaseKeeper.throwIfFailed();
+                primaries.throwIfFailed();
+            }
+        };
+    }
+
+    private void awaitReplicas(TargetNodes primaries, CopyContext context)
+            throws RetryLaterException, InterruptedException {
+        ReplicaWait replicas = ReplicaWait.create(primaries, context);
+        try {
+            replicas.await();
+        } catch (RetryLaterException e) {
+            reporter.warn("Cannot confirm that the target's replicas received all loaded data: " + e.getMessage());
+        }
+        primaries.throwIfFailed();
+    }
+
+    /** Deletes the WAIT markers and the lease, and returns how many keys remain in the target. */
+    private static long releaseAndCountKeys(TargetNodes primaries, LeaseKeeper leaseKeeper)
+            throws RetryLaterException, InterruptedException {
+        ReplicaWait.removeMarkers(primaries);
+        leaseKeeper.stopRenewing();
+        primaries
+                .recordsConnection()
+                .call(
+                        "DEL",
+                        primaries.metadataKeys().leaseOwnerKey(),
+                        primaries.metadataKeys().leaseEpochKey());
+        return primaries.keyCount();
+    }
+}

@@ -1,0 +1,221 @@
+package dev.lockstep.sync.internal.backup.load;
+
+import static dev.lockstep.format.internal.command.Resp.ascii;
+
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.command.ReplicatedCommand;
+import dev.lockstep.format.internal.command.ReplicationUnit;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.command.SearchCommands;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.key.KeyText;
+import dev.lockstep.format.internal.key.Staging;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import dev.lockstep.topology.internal.KeySlot;
+import dev.lockstep.topology.internal.Plural;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.Arrays;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * Forwards the AOF commands whose effect Lockstep cannot analyze: module commands, and the scripts that Redis before 7.0 may log verbatim.
+ * Confined to one thread.
+ */
+final class OpaqueCommandForwarder {
+    /* A module command's keys are obtained from the target with COMMAND GETKEYS. An unknown command without keys is never sent, so a file
+     * cannot reconfigure or stop a server. */
+
+    private final TargetNodes primaries;
+    private final CopyContext context;
+    private final KeySelection selection;
+    private final AofCommandApplier applier;
+    private final Map<String, byte[]> scriptsBySha;
+    private final CommandResolver resolver;
+
+    /** @param scriptsBySha shared by all files of one server */
+    OpaqueCommandForwarder(
+            FilePass.Target target,
+            AofCommandApplier applier,
+            CommandResolver resolver,
+            Map<String, byte[]> scriptsBySha) {
+        this.resolver = resolver;
+        this.primaries = target.primaries();
+        this.context = target.context();
+        this.selection = target.selection();
+        this.applier = applier;
+        this.scriptsBySha = scriptsBySha;
+    }
+
+    /** The keys that a script declares. */
+    static List<byte[]> keysOfScript(RespCommand args) {
+        return IntStream.range(3, 3 + Math.toIntExact(args.number(2)))
+                .mapToObj(args::bytes)
+                .toList();
+    }
+
+    /**
+     * Handles one command of a unit (a single command or a transaction). Returns false for an ordinary command, which the caller must
+     * apply.
+     */
+    boolean tryForward(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
+        RespCommand args = unit.command(index);
+        // Null for a command that Lockstep does not know, which is treated as a module command.
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (command == ReplicatedCommand.SCRIPT_LOAD) {
+            storeScript(scriptsBySha, args.bytes(2));
+        } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
+            forwardScript(
+                    unit,
+                    unit.database(index),
+                    command == ReplicatedCommand.EVAL ? args : evalshaToEval(scriptsBySha, args));
+        } else if (command != null) {
+            return false;
+        } else if (selection.hasSourceDatabase(unit.database(index))) {
+            forwardModuleCommand(unit, unit.database(index), args);
+        }
+        return true;
+    }
+
+    private void forwardModuleCommand(ReplicationUnit unit, int database, RespCommand args)
+            throws RetryLaterException, InterruptedException {
+        // Commands of the search module that change no key, such as index definitions, are skipped with a warning.
+        String searchCommand = SearchCommands.clientCommandName(args);
+        if (searchCommand != null) {
+            context.warnings().accept(SearchCommands.skippedWarning(searchCommand));
+            return;
+        }
+        List<byte[]> keys = requireKeys(args);
+        int slot = targetSlot(database, args, keys);
+        if (slot >= 0) {
+            applier.forward(unit, slot, selection.databaseAtTarget(database), withStagedNames(args, keys));
+        }
+    }
+
+    /**
+     * Returns the command with its keys replaced by their staged names: the temporary names under which a load may build keys before it
+     * renames them.
+     */
+    private RespCommand withStagedNames(RespCommand args, List<byte[]> keys) {
+        if (areNamesUnchanged(keys)) {
+            return args;
+        }
+        // Find the key arguments by value. If the only key is the first argument, the others are not searched. More
+        // matches than keys are ambiguous.
+        int[] keyIndexes = IntStream.range(
+                        1, keys.size() == 1 && Arrays.equals(keys.get(0), args.bytes(1)) ? 2 : args.argCount())
+                .filter(index -> keys.stream().anyMatch(key -> Arrays.equals(key, args.bytes(index))))
+                .toArray();
+        if (keyIndexes.length != keys.size()) {
+            throw stagingUnsupported(args);
+        }
+        RespCommand renamed = args;
+        for (int index : keyIndexes) {
+            renamed = renamed.withArg(index, selection.nameAtTarget(args.bytes(index)));
+        }
+        return renamed;
+    }
+
+    private boolean areNamesUnchanged(List<byte[]> keys) {
+        return !selection.mapping().staging().stagesAllKeys()
+                && keys.stream().allMatch(key -> Arrays.equals(selection.nameAtTarget(key), key));
+    }
+
+    private static OperatorNeededException stagingUnsupported(RespCommand args) {
+        return new OperatorNeededException(args.name()
+                + " needs the real key names, but the load builds keys under temporary names. If no client uses the target, add"
+                + " --in-place, which does not work with --existing keep. Otherwise load the files into a spare server that way, and then"
+                + " load that server's RDB snapshot into the target");
+    }
+
+    private List<byte[]> requireKeys(RespCommand args) throws RetryLaterException, InterruptedException {
+        List<byte[]> keys = resolver.keysOf(args);
+        if (keys.isEmpty()) {
+            byte[] name = args.bytes(0);
+            throw new OperatorNeededException("the target does not recognize '" + KeyText.excerpt(name)
+                    + "' as a command that operates on keys. If it is a renamed command, configure the same"
+                    + " rename-command on the target. If it is a module command, load that module on the target");
+        }
+
+        return keys;
+    }
+
+    /**
+     * Returns the target slot for a command with these keys, or -1 to skip the command because the user has selected none of them. Throws
+     * if the command would have to be split or rewritten, which is impossible without knowing its effect.
+     */
+    private int targetSlot(int database, RespCommand args, List<byte[]> keys) {
+        List<DatabaseKey> databaseKeys =
+                keys.stream().map(key -> DatabaseKey.of(database, key)).toList();
+        long selectedCount =
+                databaseKeys.stream().filter(selection::selectsSourceKey).count();
+        if (!selection.hasSourceDatabase(database) || (selectedCount == 0 && !keys.isEmpty())) {
+            return -1;
+        }
+        if (selectedCount < keys.size()
+                || context.selection().mapping().renamesKeys()
+                || (keys.isEmpty() && !selection.withStaging(Staging.NONE).isAll())) {
+            throw new OperatorNeededException(args.name()
+                    + " may write keys that are excluded or renamed. Load only this AOF, unfiltered, into"
+                    + " a standalone server, and then sync from that server");
+        }
+        if (selection.databaseAtTarget(database) >= context.databaseCount()) {
+            throw new OperatorNeededException(args.name() + " writes to database " + database
+                    + ", but the target has only " + Plural.of(context.databaseCount(), "database")
+                    + ". Choose another target, or use --map-database");
+        }
+        Set<Integer> slots = keys.stream().map(KeySlot::of).collect(Collectors.toSet());
+        if (primaries.isSharded() && slots.size() != 1) {
+            throw new OperatorNeededException("the keys of " + args.name()
+                    + " do not hash to a single slot, as a cluster requires. Load this AOF into a"
+                    + " standalone server, and then sync from that server");
+        }
+        return primaries.isSharded() ? slots.iterator().next() : 0;
+    }
+
+    private void forwardScript(ReplicationUnit unit, int database, RespCommand args)
+            throws RetryLaterException, InterruptedException {
+        storeScript(scriptsBySha, args.bytes(1));
+        int slot = targetSlot(database, args, keysOfScript(args));
+        if (slot < 0) {
+            return;
+        }
+        // A script may also write keys that it does not declare.
+        if (!areNamesUnchanged(keysOfScript(args)) || (keysOfScript(args).isEmpty() && !selection.isAll())) {
+            throw stagingUnsupported(args);
+        }
+        context.warnings()
+                .accept("The files contain scripts, which are run again on the target. TTLs set by these"
+                        + " scripts count from the time of the load, so keys may expire late");
+        applier.forwardScript(unit, slot, selection.databaseAtTarget(database), args);
+    }
+
+    /** Turns EVALSHA into EVAL, since the script's body may have gone to another node of the target. */
+    static RespCommand evalshaToEval(Map<String, byte[]> scriptsBySha, RespCommand evalsha) {
+        byte[] body = scriptsBySha.get(evalsha.text(1).toLowerCase(Locale.ROOT));
+        if (body == null) {
+            throw new OperatorNeededException(
+                    "EVALSHA calls a script that no earlier command defines. Start a Redis server from this AOF,"
+                            + " and load that server's RDB snapshot instead");
+        }
+        return evalsha.withArg(0, ascii("EVAL")).withArg(1, body);
+    }
+
+    static void storeScript(Map<String, byte[]> scriptsBySha, byte[] script) {
+        try {
+            scriptsBySha.put(
+                    HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(script)), script);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("SHA-1 is not available in this JVM", e);
+        }
+    }
+}

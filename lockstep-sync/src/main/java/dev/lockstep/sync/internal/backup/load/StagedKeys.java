@@ -1,0 +1,198 @@
+package dev.lockstep.sync.internal.backup.load;
+
+import static dev.lockstep.format.internal.command.Resp.ascii;
+
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.key.SlotSets;
+import dev.lockstep.format.internal.key.Staging;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
+import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Predicate;
+
+/**
+ * Renames, moves and deletes the keys that a load has built under temporary (staged) names, which clients do not see, and which protect
+ * the keys of the target and of other shards. Each operation scans the target. Confined to one thread.
+ *
+ * <p>A staged name contains the key's final name and a kind: MISSING for a key that is published at the end of the load, SHARED for a key
+ * in a slot that several source shards have keys in, PART for a temporary key found in the files, and SWAPPED during
+ * {@link #swapDatabases}. A database of -1 stands for all databases.
+ */
+final class StagedKeys {
+
+    /* A scan may return a key twice, and a key may expire at any time. So a command that does not find its key has not failed. */
+
+    /** Gives the commands for one key. */
+    private interface KeyAction {
+        List<RespCommand> commandsFor(int database, byte[] stagedName, byte[] finalName);
+    }
+
+    private final TargetNodes primaries;
+    private final Staging staging;
+    private final ProgressSink progress;
+
+    StagedKeys(TargetNodes primaries, Staging staging, ProgressSink progress) {
+        this.primaries = primaries;
+        this.staging = staging;
+        this.progress = progress;
+    }
+
+    boolean anyExist() throws RetryLaterException, InterruptedException {
+        boolean[] found = {false};
+        forEachStagedKey(-1, kind -> true, (database, stagedName, finalName) -> {
+            found[0] = true;
+            return List.of();
+        });
+        return found[0];
+    }
+
+    /**
+     * Removes all staged keys, including those of an earlier load, and returns their number. Uses no command that a full server refuses.
+     */
+    long removeAll() throws RetryLaterException, InterruptedException {
+        long[] removed = {0};
+        forEachStagedKey(-1, kind -> true, (database, stagedName, finalName) -> {
+            removed[0]++;
+            return List.of(unlink(stagedName));
+        });
+        return removed[0];
+    }
+
+    /**
+     * Call this after loading one shard's files. Deletes the PART keys, and renames each SHARED key to its final name, or to its MISSING
+     * name if the load stages all keys.
+     *
+     * @param otherShardWins tests a final name: whether another shard's version of the key takes precedence
+     */
+    void finishShard(Predicate<byte[]> otherShardWins) throws RetryLaterException, InterruptedException {
+        forEachStagedKey(
+                -1,
+                kind -> kind == Staging.Kind.SHARED || kind == Staging.Kind.PART,
+                (database, stagedName, finalName) -> {
+                    if (Staging.kindOf(stagedName) == Staging.Kind.PART || Staging.kindOf(finalName) != null) {
+                        return List.of(unlink(stagedName));
+                    }
+                    byte[] next =
+                            staging.stagesAllKeys() ? staging.stagedName(Staging.Kind.MISSING, finalName) : finalName;
+                    return otherShardWins.test(finalName)
+                            ? List.of(RespCommand.of(ascii("RENAMENX"), stagedName, next), unlink(stagedName))
+                            : List.of(RespCommand.of(ascii("RENAME"), stagedName, next));
+                });
+    }
+
+    /**
+     * Gives each MISSING key its final name, unless the target has a key of that name.
+     *
+     * @param wasMissing false for a key that the target had when the load began. Such a key is dropped, as it may have been deleted on
+     *     purpose since
+     * @param kept receives the keys that were thought missing, but exist in the target now
+     */
+    void publish(Predicate<DatabaseKey> wasMissing, TargetKeyScan.PageHandler kept)
+            throws RetryLaterException, InterruptedException {
+        // If the final name is itself a staged name, the key is a leftover of an earlier load into the source, and is
+        // dropped.
+        forEachStagedKey(
+                -1,
+                kind -> kind == Staging.Kind.MISSING,
+                (database, stagedName, finalName) ->
+                        Staging.kindOf(finalName) == null && wasMissing.test(DatabaseKey.of(database, finalName))
+                                ? List.of(RespCommand.of(ascii("RENAMENX"), stagedName, finalName), unlink(stagedName))
+                                : List.of(unlink(stagedName)),
+                kept);
+    }
+
+    /** Gives each MISSING key its final name, in place of any key that a client has created meanwhile. */
+    void publishOverwriting() throws RetryLaterException, InterruptedException {
+        forEachStagedKey(
+                -1,
+                kind -> kind == Staging.Kind.MISSING,
+                (database, stagedName, finalName) -> List.of(
+                        Staging.kindOf(finalName) == null
+                                ? RespCommand.of(ascii("RENAME"), stagedName, finalName)
+                                : unlink(stagedName)));
+    }
+
+    /**
+     * Emulates SWAPDB for the staged keys only. The first database's keys move under SWAPPED names, so that they do not collide with the
+     * second's.
+     */
+    void swapDatabases(int first, int second) throws RetryLaterException, InterruptedException {
+        forEachStagedKey(first, kind -> kind == Staging.Kind.MISSING, (database, stagedName, finalName) -> {
+            byte[] swapName = staging.stagedName(Staging.Kind.SWAPPED, finalName);
+            return List.of(RespCommand.of(ascii("RENAME"), stagedName, swapName), move(swapName, second));
+        });
+        forEachStagedKey(
+                second,
+                kind -> kind == Staging.Kind.MISSING,
+                (database, stagedName, finalName) -> List.of(move(stagedName, first)));
+        forEachStagedKey(
+                second,
+                kind -> kind == Staging.Kind.SWAPPED,
+                (database, stagedName, finalName) -> List.of(RespCommand.of(
+                        ascii("RENAME"), stagedName, staging.stagedName(Staging.Kind.MISSING, finalName))));
+    }
+
+    private static RespCommand move(byte[] stagedName, int database) {
+        return RespCommand.of(ascii("MOVE"), stagedName, ascii(Integer.toString(database)));
+    }
+
+    private static RespCommand unlink(byte[] stagedName) {
+        return RespCommand.of(ascii("UNLINK"), stagedName);
+    }
+
+    private void forEachStagedKey(int onlyDatabase, Predicate<Staging.Kind> kinds, KeyAction action)
+            throws RetryLaterException, InterruptedException {
+        forEachStagedKey(onlyDatabase, kinds, action, (primary, database, keys) -> {});
+    }
+
+    /**
+     * @param onlyDatabase -1 for all databases
+     * @param occupied receives the names for which RENAMENX found an existing key
+     */
+    private void forEachStagedKey(
+            int onlyDatabase, Predicate<Staging.Kind> kinds, KeyAction action, TargetKeyScan.PageHandler occupied)
+            throws RetryLaterException, InterruptedException {
+        TargetKeyScan scan = new TargetKeyScan(
+                primaries,
+                SlotSets.all(),
+                KeySelection.ALL,
+                onlyDatabase,
+                /* onlyExpiring= */ false,
+                (primary, database, keys) -> {
+                    List<RespCommand> commands = new ArrayList<>();
+                    for (byte[] stagedName : keys) {
+                        Staging.Kind kind = Staging.kindOf(stagedName);
+                        if (kind != null && kinds.test(kind)) {
+                            commands.addAll(action.commandsFor(database, stagedName, Staging.finalNameOf(stagedName)));
+                        }
+                    }
+                    if (!commands.isEmpty()) {
+                        occupied.onPage(primary, database, send(primary, commands));
+                    }
+                });
+        progress.runScan(scan);
+    }
+
+    /** Returns the names that RENAMENX found occupied. */
+    private static List<byte[]> send(TargetNode primary, List<RespCommand> commands)
+            throws RetryLaterException, InterruptedException {
+        List<Reply> replies = primary.connection().callAll(commands);
+        List<byte[]> occupied = new ArrayList<>();
+        for (int i = 0; i < commands.size(); i++) {
+            if (replies.get(i) instanceof Reply.Failure failure
+                    && !failure.text().endsWith("no such key")) {
+                primary.connection().requireSuccess(failure, commands.get(i));
+            }
+            if (commands.get(i).argEquals(0, "RENAMENX") && replies.get(i).number(-1) == 0) {
+                occupied.add(commands.get(i).bytes(2));
+            }
+        }
+        return occupied;
+    }
+}

@@ -1,0 +1,507 @@
+package dev.lockstep.sync.internal.backup.load;
+
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.file.VerifiedServerData;
+import dev.lockstep.format.internal.key.SlotSets;
+import dev.lockstep.format.internal.key.Staging;
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.internal.backup.memory.MemoryEstimator;
+import dev.lockstep.sync.internal.backup.memory.MemoryGuard;
+import dev.lockstep.sync.internal.backup.memory.MemoryPlan;
+import dev.lockstep.sync.internal.backup.memory.TargetMemory;
+import dev.lockstep.sync.internal.transfer.apply.LargeValueWriter;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
+import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import dev.lockstep.sync.internal.transfer.target.TargetSweep;
+import dev.lockstep.topology.internal.KeySlot;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Loads the verified RDB and AOF files of one or more servers into a target, in parallel where that gives the same result. Call
+ * {@code check} once, and then {@code load} for each attempt. Confined to one thread.
+ *
+ * <p>Keys that must not overwrite others are <em>staged</em>: built under temporary names and then renamed. That applies to the keys of a
+ * <em>shared slot</em>, in which several source shards have keys because it was migrating.
+ *
+ * <p>If the files have commands, all keys are staged, and <em>published</em> when they are complete, so that no client sees an old state.
+ * The same goes for {@code --existing keep}, which adds only the keys that the target lacks. To fit into the target's memory, such a load
+ * may run in several <em>rounds</em>, each replaying a part of the missing keys.
+ */
+final class TargetLoader {
+
+    /* The check is a dry run: the same code reads the same files and makes the same decisions, but sends nothing.
+     *
+     * Servers that may write the same key form a group, which one thread loads in order. */
+
+    private static final long POLL_MILLIS = 50;
+    private static final Duration LAZY_FREE_TIMEOUT = Duration.ofMinutes(1);
+
+    private final CopyContext context;
+    private final LoadFiles files;
+    private final List<VerifiedServerData> servers;
+    private final LoadOptions loadOptions;
+    private final boolean hasCommands;
+    private final Map<VerifiedServerData, KeySelection> selections = new HashMap<>();
+    private final LoadExpiries expiries;
+    private final FunctionLibraryLoader libraries;
+    /** Held while a thread uses a temporary key whose name other threads may need too. */
+    private final Lock tempKeyLock = new ReentrantLock();
+
+    private final ParallelRunner runner;
+    /** Reports the keys that are not loaded because the target already has them. */
+    private final KeptKeyReporter keptKeys;
+    /** Detects that another client has flushed the target during the load. */
+    private final FlushDetector flushDetector;
+
+    private boolean serversMayWriteSameKey;
+    private MemoryPlan memoryPlan = MemoryPlan.UNLIMITED;
+    private Staging staging = Staging.NONE;
+
+    /** Null except with {@code --existing keep}. */
+    private @Nullable MissingKeys missingKeys;
+
+    // The progress of earlier calls of load(), and the run IDs of the target's primaries at that time. A retry resumes
+    // from here.
+    private Set<String> runIds = Set.of();
+    private int finishedRounds;
+    private int lastPublishedRound = -1;
+    private long expiredInFinishedRounds;
+
+    /** Whether any attempt has written keys under their final names. */
+    private boolean hasWrittenFinalNames;
+
+    TargetLoader(CopyContext context, LoadFiles files, LoadOptions loadOptions, KeptKeyReporter keptKeys) {
+        this.keptKeys = keptKeys;
+        this.flushDetector = new FlushDetector(context);
+        this.context = context;
+        this.files = files;
+        this.servers = files.servers();
+        this.loadOptions = loadOptions;
+        this.hasCommands = servers.stream().anyMatch(server -> server.commandCount() > 0);
+        this.expiries = new LoadExpiries(hasCommands, loadOptions.asOfMillis(), context.wallClockMillis());
+        this.libraries = new FunctionLibraryLoader(context);
+        this.runner = files.newRunner(Runtime.getRuntime().maxMemory());
+    }
+
+    LoadFiles files() {
+        return files;
+    }
+
+    boolean hasWrittenFinalNames() {
+        return hasWrittenFinalNames;
+    }
+
+    /**
+     * Changes no data. Must precede {@link #load}.
+     *
+     * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
+     */
+    MemoryPlan check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+        BitSet sharedSlots = assignSelections(primaries, progress);
+        boolean keepsExistingKeys = context.options().existing == Existing.KEEP;
+        boolean hidesHistory = hasCommands && !loadOptions.replaysInPlace();
+        staging = new Staging(primaries.isSharded(), keepsExistingKeys || hidesHistory, sharedSlots, false);
+        if (keepsExistingKeys) {
+            missingKeys = findMissing(primaries, progress);
+        }
+        try {
+            dryRun(primaries, progress);
+        } catch (FilePass.TempKeysNeededException e) {
+            // The files' server was the target of a sync, and their commands read its temporary keys, which a load
+            // normally skips. Repeat the dry run with those keys included.
+            staging = staging.withTempKeys();
+            dryRun(primaries, bytes -> progress.advance(0));
+        }
+        expiries.seal();
+        return memoryPlan;
+    }
+
+    private MissingKeys findMissing(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        // The target decides what has expired, and its clock may be behind.
+        long targetNowMillis = primaries.readFacts().stream()
+                .mapToLong(server -> server.number("server_time_usec") / 1000)
+                .min()
+                .orElse(0);
+        // With an "as of" time, keys get back the TTL that they had then, so none is skipped as expired (0).
+        MissingKeys result = new MissingKeys(
+                context, staging.sharedSlots(), loadOptions.asOfMillis().isPresent() ? 0 : targetNowMillis);
+        CommandResolver resolver = new CommandResolver(primaries.recordsConnection());
+        for (VerifiedServerData server : servers) {
+            BitSet slots = serversMayWriteSameKey ? null : server.server().slots();
+            result.readFiles(server, Objects.requireNonNull(selections.get(server)), slots, resolver, progress);
+        }
+        if (!result.isComplete()) {
+            context.warnings()
+                    .accept(
+                            "The Java heap is too small to track all keys in the files. The load will be slower and use more"
+                                    + " memory on the target, and a dry run may not list all skipped keys. Increase the heap, for"
+                                    + " example with JDK_JAVA_OPTIONS=-Xmx8g");
+        }
+        flushDetector.recordBaseline(primaries);
+        result.readTarget(primaries, keptKeys, progress);
+        return result;
+    }
+
+    /** Decides which keys are taken from each server, and returns the slots that several shards have keys of. */
+    private BitSet assignSelections(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        BitSet seenSlots = new BitSet();
+        BitSet sharedSlots = new BitSet();
+        boolean allSlotsKnown = true;
+        for (VerifiedServerData server : servers) {
+            BitSet slots = server.server().slots();
+            allSlotsKnown &= slots != null;
+            if (slots != null) {
+                slots.stream().filter(seenSlots::get).forEach(sharedSlots::set);
+                seenSlots.or(slots);
+            }
+        }
+        KeyOwners owners = new KeyOwners(context);
+        // If slots do not separate the servers' keys, the files are scanned to find which server holds each key. The
+        // shards of one backup (a single source) need no scan: staging resolves their shared slots.
+        boolean mayOverlap =
+                servers.size() > 1 && !(allSlotsKnown && (sharedSlots.isEmpty() || loadOptions.isSingleSource()));
+        if (mayOverlap) {
+            owners.scan(files, primaries, progress);
+        }
+        serversMayWriteSameKey = mayOverlap && hasCommands;
+        for (VerifiedServerData server : servers) {
+            BitSet slots = server.server().slots();
+            KeySelection selection = context.selection();
+            if (serversMayWriteSameKey) {
+                selection = selection.skipping(owners.heldByOthers(server));
+            } else if (slots != null && slots.cardinality() < KeySlot.COUNT) {
+                selection = selection.skipping(key -> !slots.get(KeySlot.of(key.name())));
+            }
+            selections.put(server, selection);
+        }
+        return mayOverlap ? new BitSet() : sharedSlots;
+    }
+
+    /** Splits the servers into groups that write disjoint keys, and so can be loaded in parallel. */
+    private List<List<VerifiedServerData>> groups() {
+        if (serversMayWriteSameKey || staging.includesTempKeys()) {
+            return List.of(servers);
+        }
+        List<List<VerifiedServerData>> groups = new ArrayList<>();
+        List<VerifiedServerData> sharing =
+                servers.stream().filter(this::sharesSlots).toList();
+        if (!sharing.isEmpty()) {
+            groups.add(sharing); // first, because it takes longest
+        }
+        servers.stream().filter(server -> !sharesSlots(server)).forEach(server -> groups.add(List.of(server)));
+        return Collections.unmodifiableList(groups);
+    }
+
+    private boolean sharesSlots(VerifiedServerData server) {
+        BitSet slots = server.server().slots();
+        return slots != null && slots.intersects(staging.sharedSlots());
+    }
+
+    private void dryRun(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+        TargetMemory memory = new TargetMemory(
+                primaries,
+                context,
+                loadOptions.allowsEviction(),
+                loadOptions.ignoresMemory(),
+                loadOptions.fit(),
+                staging.stagesAllKeys());
+        TargetCheck check = newCheck(primaries, memory);
+        Map<VerifiedServerData, Map<String, byte[]>> librariesByServer = new ConcurrentHashMap<>();
+        List<List<VerifiedServerData>> groups = groups();
+        boolean isParallel = runner.isParallelFor(groups.size());
+        runner.run(groups, primaries, context, progress, (assigned, nodes, sink) -> {
+            TargetCheck threadCheck = isParallel ? newCheck(nodes, memory) : check;
+            for (List<VerifiedServerData> group : assigned) {
+                for (VerifiedServerData server : group) {
+                    librariesByServer.put(server, runPass(nodes, server, threadCheck, 0, sink));
+                }
+                threadCheck.endGroup(groups.indexOf(group));
+            }
+            if (isParallel) {
+                threadCheck.mergeInto(check);
+            }
+        });
+        if (staging.stagesAllKeys() || !staging.sharedSlots().isEmpty()) {
+            check.requireKeyCommands("RENAMENX KEY");
+        }
+        if (!staging.sharedSlots().isEmpty() || (staging.stagesAllKeys() && overwritesKeys())) {
+            check.requireKeyCommands("RENAME KEY");
+        }
+        check.finish(expiries, !staging.isNone());
+        if (!context.selection().withoutMapping().isAll()
+                && !(missingKeys == null ? check.loadsAnyKey() : missingKeys.selectsAnyKey())) {
+            throw new OperatorNeededException(
+                    "No key in the files matches the filters. Check --include, --exclude and --databases");
+        }
+        memoryPlan = memory.plan(
+                memory.isLimited() && check.canBuildCollections(), missingKeys == null || missingKeys.isComplete());
+        libraries.check(
+                primaries,
+                servers.stream()
+                        .map(server -> Objects.requireNonNull(librariesByServer.get(server)))
+                        .toList());
+    }
+
+    private boolean overwritesKeys() {
+        return context.options().existing == Existing.REPLACE || context.options().existing == Existing.WIPE;
+    }
+
+    private TargetCheck newCheck(TargetNodes primaries, TargetMemory memory)
+            throws RetryLaterException, InterruptedException {
+        long heapBytes = Runtime.getRuntime().maxMemory() / 8 / runner.threadsFor(groups().size());
+        return new TargetCheck(
+                primaries,
+                context,
+                new MemoryEstimator(
+                        memory,
+                        primaries,
+                        context,
+                        heapBytes,
+                        hasCommands,
+                        missingKeys == null ? key -> true : missingKeys::isMissing));
+    }
+
+    /** Replays one server's files, as a dry run unless {@code check} is null. Returns the files' function libraries by name. */
+    private Map<String, byte[]> runPass(
+            TargetNodes primaries,
+            VerifiedServerData server,
+            @Nullable TargetCheck check,
+            int round,
+            ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        KeySelection selection = Objects.requireNonNull(selections.get(server)).withStaging(staging);
+        return new FilePass(
+                        new FilePass.Target(
+                                primaries,
+                                context,
+                                selection,
+                                check,
+                                missingKeys == null
+                                        ? null
+                                        : missingKeys.filterForRound(server, round, memoryPlan.rounds()),
+                                new MemoryGuard(memoryPlan, primaries, context),
+                                loadOptions.allowsEviction(),
+                                tempKeyLock),
+                        expiries,
+                        progress)
+                .run(server);
+    }
+
+    /**
+     * Makes one attempt to load the files. Returns how many of their keys had already expired.
+     *
+     * @param occupied receives the keys that are not loaded because a client has created them since the check
+     */
+    long load(TargetNodes primaries, TargetKeyScan.PageHandler occupied, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        hasWrittenFinalNames |= !staging.stagesAllKeys();
+        if (missingKeys == null) {
+            awaitLazyFree(primaries, progress);
+            flushDetector.reset();
+        }
+        flushDetector.beginAttempt(primaries);
+        long evictedBefore = readEvictedCount(primaries);
+        Set<String> currentRunIds = primaries.readFacts().stream()
+                .map(server -> server.text("run_id"))
+                .collect(Collectors.toSet());
+        // A retry skips the finished rounds, since the application may already have consumed their keys. It starts
+        // over if a primary has changed or has no run ID, since a new primary may lack those keys.
+        if (missingKeys == null || !currentRunIds.equals(runIds) || currentRunIds.contains("")) {
+            runIds = currentRunIds;
+            finishedRounds = 0;
+            expiredInFinishedRounds = 0;
+        }
+        libraries.load(primaries);
+        // The guard stops the load before a primary reaches its maxmemory.
+        MemoryGuard guard = new MemoryGuard(memoryPlan, primaries, context);
+        ProgressSink roundProgress = progress.dividedBy(memoryPlan.rounds()).polling(guard);
+        for (int round = finishedRounds; round < memoryPlan.rounds(); round = ++finishedRounds) {
+            expiries.resetExpiredCount();
+            try {
+                loadRound(round, primaries, roundProgress);
+            } catch (OperatorNeededException e) {
+                checkEvictions(primaries, evictedBefore); // a command may have failed on a key that was evicted
+                throw e;
+            }
+            finalizeExpiries(primaries, roundProgress);
+            if (!loadOptions.allowsEviction() || round == memoryPlan.rounds() - 1) {
+                checkEvictions(primaries, evictedBefore);
+            }
+            if (staging.stagesAllKeys()) {
+                flushDetector.requireNoFlush(primaries); // after a flush, a staged key may lack its earlier writes
+                publish(round, primaries, occupied, progress);
+            }
+            expiredInFinishedRounds += expiries.expiredCount();
+        }
+        flushDetector.requireNoFlush(primaries);
+        return expiredInFinishedRounds + (missingKeys == null ? 0 : missingKeys.skippedAsExpired());
+    }
+
+    private void publish(int round, TargetNodes primaries, TargetKeyScan.PageHandler occupied, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        hasWrittenFinalNames = true;
+        StagedKeys staged = new StagedKeys(primaries, staging, progress);
+        if (overwritesKeys()) {
+            staged.publishOverwriting();
+        } else if (missingKeys == null) {
+            staged.publish(key -> true, occupied);
+        } else {
+            // A repeated round finds the keys that it published before, which are not the target's own.
+            boolean isRepeated = round <= lastPublishedRound;
+            lastPublishedRound = Math.max(lastPublishedRound, round);
+            staged.publish(missingKeys::mayBeMissing, isRepeated ? (primary, database, keys) -> {} : occupied);
+        }
+    }
+
+    private void loadRound(int round, TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        // Commands may temporarily need more memory than their keys do in the end, and a memory guard sees only its
+        // own thread's writes.
+        boolean sequential = !memoryPlan.allowsParallelLoads()
+                && (hasCommands || !memoryPlan.guardedNodes().isEmpty());
+        (sequential ? ParallelRunner.SEQUENTIAL : runner)
+                .run(groups(), primaries, context, progress, (assigned, nodes, sink) -> {
+                    for (List<VerifiedServerData> group : assigned) {
+                        loadGroup(group, round, nodes, sink);
+                    }
+                });
+    }
+
+    private void loadGroup(List<VerifiedServerData> group, int round, TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        for (VerifiedServerData server : group) {
+            runPass(primaries, server, null, round, progress);
+            if (staging.includesTempKeys() || sharesSlots(server)) {
+                // Rename this shard's staged keys. In a slot that the shard was only importing, the owner's version of
+                // a key wins.
+                BitSet importing = server.server().importing();
+                new StagedKeys(primaries, staging, progress)
+                        .finishShard(name -> importing.get(context.selection().sourceSlot(name)));
+            }
+        }
+    }
+
+    /** Replaces the provisional expiry times, which kept keys from expiring during the load, with the real ones. */
+    private void finalizeExpiries(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        if (expiries.areProvisional()) {
+            KeySelection selection = context.selection().withStaging(staging.afterShards());
+            expiries.startFinalizing();
+            runner.run(slotsByNode(primaries, selection), primaries, context, progress, (assigned, nodes, sink) -> {
+                for (BitSet slots : assigned) {
+                    expiries.finalizeTimes(nodes, slots, selection, context.newKeySet(), sink);
+                }
+            });
+        }
+    }
+
+    /** Removes the selected keys that the target has. */
+    void removeSelected(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
+        runner.run(
+                slotsByNode(primaries, context.selection()), primaries, context, progress, (assigned, nodes, sink) -> {
+                    for (BitSet slots : assigned) {
+                        // Delete in all databases (-1), and spare no slot.
+                        sink.runScan(
+                                new TargetSweep(nodes, slots, context.selection()).deletionScan(-1, slot -> false));
+                    }
+                });
+    }
+
+    /**
+     * Splits the slots by target node, so that the nodes can be scanned in parallel. Returns a single part if keys are renamed, since they
+     * may then be on any node.
+     */
+    private static List<BitSet> slotsByNode(TargetNodes primaries, KeySelection selection) {
+        if (!primaries.isSharded() || selection.mapping().renamesKeys()) {
+            return List.of(SlotSets.all());
+        }
+        Map<TargetNode, BitSet> parts = new LinkedHashMap<>();
+        for (int slot = 0; slot < KeySlot.COUNT; slot++) {
+            parts.computeIfAbsent(primaries.nodeOf(slot), primary -> new BitSet())
+                    .set(slot);
+        }
+        return List.copyOf(parts.values());
+    }
+
+    /** Removes the temporary keys that this load, or an earlier one, has left. */
+    void removeLeftovers(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        new LargeValueWriter(primaries, context.selection()).removeLeftovers(slot -> true);
+        if (!staging.isNone()) {
+            removeStagedKeys(primaries, progress);
+        }
+    }
+
+    void removeStagedKeys(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        if (new StagedKeys(primaries, staging, progress).removeAll() > 0) {
+            awaitLazyFree(primaries, progress);
+        }
+    }
+
+    void warnOfLeftovers(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        if (new StagedKeys(primaries, staging, progress).anyExist()) {
+            context.warnings()
+                    .accept("An interrupted load left temporary keys (lockstep:load:*) on the target. This dry run"
+                            + " counts their memory as used, but a real run removes them first");
+        }
+    }
+
+    /** A server frees removed keys in the background, and until then they count for its maxmemory. */
+    private void awaitLazyFree(TargetNodes primaries, ProgressSink progress)
+            throws RetryLaterException, InterruptedException {
+        long startNanos = context.nowNanos();
+        while (context.nowNanos() - startNanos < LAZY_FREE_TIMEOUT.toNanos()
+                && primaries.readFacts().stream()
+                        .anyMatch(server ->
+                                server.number("maxmemory") > 0 && server.number("lazyfree_pending_objects") > 0)) {
+            progress.advance(0);
+            Thread.sleep(POLL_MILLIS);
+        }
+    }
+
+    private void checkEvictions(TargetNodes primaries, long evictedBefore)
+            throws RetryLaterException, InterruptedException {
+        long evicted = readEvictedCount(primaries) - evictedBefore;
+        String message = "The target has evicted " + evicted + (evicted == 1 ? " key" : " keys") + " during the load";
+        if (evicted > 0 && !loadOptions.allowsEviction()) {
+            throw new OperatorNeededException(message
+                    + ". Raise its maxmemory. If the target is a cache that may lose keys, use --allow-eviction");
+        }
+        if (evicted > 0) {
+            context.warnings()
+                    .accept(message
+                            + (hasCommands
+                                    ? ". A key that was evicted and then modified by a later AOF command"
+                                            + " may be incomplete"
+                                    : ""));
+        }
+    }
+
+    private static long readEvictedCount(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        return primaries.readFacts().stream()
+                .mapToLong(server -> server.number("evicted_keys"))
+                .sum();
+    }
+}

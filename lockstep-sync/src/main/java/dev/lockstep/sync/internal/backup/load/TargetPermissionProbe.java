@@ -1,0 +1,224 @@
+package dev.lockstep.sync.internal.backup.load;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Checks that the target knows and permits the commands of a load, without running any. Confined to one thread. */
+final class TargetPermissionProbe {
+
+    /* A server checks a command's name, arity and permissions when it queues it in a MULTI. That needs no special permission, and works
+     * before Redis 7.0 too. The transaction is discarded by closing its connection. For a user who may not use MULTI, ACL DRYRUN is the
+     * fallback. */
+
+    /** The queue counts for the server's client-query-buffer-limit, which is at least 1 MB. */
+    private static final int MAX_QUEUED_BYTES = 256 << 10;
+
+    private static final int MAX_ARG_BYTES = 4 << 10;
+    private static final RespCommand MULTI = RespCommand.of("MULTI");
+
+    private static final Pattern REFUSAL = Pattern.compile(
+            "^NOPERM|no permissions|unknown (sub)?command|not found|wrong number of arguments",
+            Pattern.CASE_INSENSITIVE);
+
+    private final CopyContext context;
+    private final Map<TargetNode, NodePermissions> nodes = new HashMap<>();
+
+    TargetPermissionProbe(TargetNodes primaries, CopyContext context) throws RetryLaterException, InterruptedException {
+        this.context = context;
+        for (TargetNode primary : primaries.all()) {
+            nodes.put(primary, new NodePermissions(primary));
+        }
+    }
+
+    /**
+     * Adds a command that the load will send to this node. Commands are probed in batches, so a refusal is thrown by this call or a later
+     * one.
+     */
+    void require(TargetNode primary, RespCommand args) throws RetryLaterException, InterruptedException {
+        Objects.requireNonNull(nodes.get(primary)).require(args);
+    }
+
+    /** As the other overload, for a command that the load may send to any primary. */
+    void require(String... args) throws RetryLaterException, InterruptedException {
+        for (NodePermissions node : nodes.values()) {
+            node.require(RespCommand.of(args));
+        }
+    }
+
+    boolean restrictsKeys(TargetNode primary) {
+        return !Objects.requireNonNull(nodes.get(primary)).canAccessAllKeys;
+    }
+
+    /** Whether no primary is known to refuse a command. */
+    boolean isPermitted(String... args) throws RetryLaterException, InterruptedException {
+        for (NodePermissions node : nodes.values()) {
+            if (node.findRefusals(List.of(RespCommand.of(args))).get(0) != null) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    /** @throws OperatorNeededException names the commands that a primary refuses */
+    void verifyPending() throws RetryLaterException, InterruptedException {
+        for (NodePermissions node : nodes.values()) {
+            node.probePending();
+        }
+    }
+
+    private final class NodePermissions {
+        private final TargetNode primary;
+        private final Set<String> seenCommands = new HashSet<>();
+        private final List<RespCommand> pending = new ArrayList<>();
+        /** The node's error for MULTI or EXEC; null if it permits transactions. */
+        private final @Nullable String transactionRefusal;
+        /** The user name for ACL DRYRUN; null if it is unknown or not needed. */
+        private final @Nullable String user;
+
+        private final boolean canAccessAllKeys;
+        private long pendingBytes;
+
+        NodePermissions(TargetNode primary) throws RetryLaterException, InterruptedException {
+            this.primary = primary;
+            try (TargetNode separate = context.connectExtra(primary)) {
+                Reply reply = separate.connection().callOrError(MULTI);
+                if (!(reply instanceof Reply.Failure)) {
+                    reply = separate.connection().callOrError("EXEC");
+                }
+                transactionRefusal = reply instanceof Reply.Failure failure ? failure.text() : null;
+            }
+            user = transactionRefusal == null
+                    ? null
+                    : primary.connection().callOrError("ACL", "WHOAMI").string();
+            // A user who may write two arbitrary keys is assumed to have no key restrictions.
+            canAccessAllKeys =
+                    findRefusals(List.of(RespCommand.of("INCR", "\u0001"), RespCommand.of("INCR", "~any key~")))
+                            .stream()
+                            .allMatch(Objects::isNull);
+        }
+
+        void require(RespCommand args) throws RetryLaterException, InterruptedException {
+            String name = args.name();
+            if (name.equals("MULTI")) {
+                if (transactionRefusal != null) {
+                    throw permissionError(Map.of("MULTI and EXEC", transactionRefusal));
+                }
+                return;
+            }
+            boolean isSelect = name.equals("SELECT");
+            boolean isNew = seenCommands.add(isSelect || name.equals("XGROUP") ? name + " " + args.text(1) : name);
+            // Each command is probed once, or at every use if the user has key restrictions.
+            if (isNew || (!canAccessAllKeys && !isSelect)) {
+                byte[][] truncated = new byte[args.argCount()][];
+                for (int i = 0; i < truncated.length; i++) {
+                    truncated[i] = new byte[Math.min(MAX_ARG_BYTES, args.view(i).remaining())];
+                    args.view(i).get(truncated[i]);
+                    pendingBytes += 32 + truncated[i].length;
+                }
+                pending.add(RespCommand.of(truncated));
+            }
+            if (pendingBytes > MAX_QUEUED_BYTES) {
+                probePending();
+            }
+        }
+
+        void probePending() throws RetryLaterException, InterruptedException {
+            if (pending.isEmpty()) {
+                return;
+            }
+            Map<String, String> refused = new LinkedHashMap<>();
+            List<@Nullable String> refusals = findRefusals(pending);
+            for (int i = 0; i < pending.size(); i++) {
+                String reason = refusals.get(i);
+                if (reason != null) {
+                    refused.putIfAbsent(pending.get(i).name(), reason);
+                }
+            }
+            if (!refused.isEmpty()) {
+                throw permissionError(refused);
+            }
+            pending.clear();
+            pendingBytes = 0;
+        }
+
+        private OperatorNeededException permissionError(Map<String, String> commands) {
+            return new OperatorNeededException(
+                    "The load requires " + String.join(", ", commands.keySet()) + ", which " + primary.address()
+                            + " rejects: " + commands.values().iterator().next()
+                            + ". Allow the target user to run these commands and to access the keys being loaded. If the"
+                            + " commands are renamed or disabled, use another target");
+        }
+
+        /**
+         * Returns the node's error for each command. An element is null if the command is permitted, or if probing is impossible (the probe
+         * methods then return no replies).
+         */
+        List<@Nullable String> findRefusals(List<RespCommand> commands)
+                throws RetryLaterException, InterruptedException {
+            List<Reply> replies = transactionRefusal == null ? probeByQueueing(commands) : probeByAclDryRun(commands);
+            if (replies.isEmpty()) {
+                context.warnings()
+                        .accept("Cannot check whether " + primary.address()
+                                + " permits the commands that the load uses. This check requires +multi +exec");
+            }
+            List<@Nullable String> refusals = new ArrayList<>();
+            for (int i = 0; i < commands.size(); i++) {
+                String text;
+                if (replies.isEmpty()) {
+                    text = "";
+                } else if (replies.get(i) instanceof Reply.Failure failure) {
+                    text = failure.text();
+                } else {
+                    text = String.valueOf(replies.get(i).string());
+                }
+                refusals.add(REFUSAL.matcher(text).find() ? text : null);
+            }
+            return refusals;
+        }
+
+        private List<Reply> probeByQueueing(List<RespCommand> commands)
+                throws RetryLaterException, InterruptedException {
+            try (TargetNode separate = context.connectExtra(primary)) {
+                // First check with a harmless command that MULTI really queues, since a proxy might run the commands
+                // at once.
+                boolean queues = separate.connection().callOrError(MULTI) instanceof Reply.Status
+                        && "QUEUED"
+                                .equals(separate.connection()
+                                        .callOrError("INFO", "server")
+                                        .string());
+                return queues ? separate.connection().callAll(commands) : List.of();
+            }
+        }
+
+        private List<Reply> probeByAclDryRun(List<RespCommand> commands)
+                throws RetryLaterException, InterruptedException {
+            if (user == null
+                    || !"OK"
+                            .equals(primary.connection()
+                                    .callOrError("ACL", "DRYRUN", user, "PING")
+                                    .string())) {
+                return List.of();
+            }
+            String name = user;
+            return primary.connection()
+                    .callAll(commands.stream()
+                            .map(command -> command.prefixedWith("ACL", "DRYRUN", name))
+                            .toList());
+        }
+    }
+}

@@ -1,5 +1,0 @@
-/** Runs a continuous backup: replicates each source shard into a folder, records a restore point every second, and deletes expired data. */
-@NullMarked
-package dev.lockstep.sync.internal.backup;
-
-import org.jspecify.annotations.NullMarked;

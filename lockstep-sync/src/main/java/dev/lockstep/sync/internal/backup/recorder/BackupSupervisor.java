@@ -1,0 +1,291 @@
+package dev.lockstep.sync.internal.backup.recorder;
+
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.backup.archive.BackupArchive;
+import dev.lockstep.sync.internal.backup.archive.BackupFolder;
+import dev.lockstep.sync.internal.backup.archive.ClosedFileUploader;
+import dev.lockstep.sync.internal.backup.archive.MomentLimits;
+import dev.lockstep.sync.internal.backup.archive.MomentLog;
+import dev.lockstep.sync.internal.backup.archive.RecordedMoment;
+import dev.lockstep.sync.internal.backup.archive.ReplacementDetector;
+import dev.lockstep.topology.internal.FileText;
+import java.io.IOException;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+
+/**
+ * The main loop of a backup. The calling thread supervises the recorders, which write each shard's snapshot and stream to a <em>run</em> on
+ * disk. A second thread records a <em>moment</em> (restore point) every second. A third compresses, uploads and deletes files.
+ */
+public final class BackupSupervisor {
+    private static final long SECOND_MILLIS = 1_000;
+
+    /** How long {@code --once} waits while warnings keep coming. */
+    private static final Duration STALL_TIMEOUT = Duration.ofMinutes(5);
+
+    private final BackupSource source;
+    private final BackupArchive archive;
+    private final BackupOptions options;
+    private final Clock clock;
+    private final Instant startedAt;
+    private final BackupWarnings warnings;
+    private final MomentLog momentLog;
+    /** Detects flushes and other key losses at the source, and saves the moment before each loss under a name. */
+    private final IncidentTracker incidents;
+
+    private final ReplacementDetector replacements;
+    private final RecorderGroup recorders;
+    /** Closes the open files from time to time, since only closed files are uploaded. */
+    private final FileRotation rotation;
+    /** Updates the folder's header, runs the uploader, and deletes expired files. */
+    private final FolderMaintenance maintenance;
+
+    private final ClosedFileUploader uploader;
+    private final BackupHealthReporter healthReporter;
+
+    /** When a recorder was last seen to wait for a snapshot, or to need a new one. */
+    private Instant snapshotPendingAt;
+
+    public BackupSupervisor(BackupSource source, BackupArchive archive, BackupOptions options, Clock clock)
+            throws IOException {
+        this.source = source;
+        this.archive = archive;
+        this.options = options;
+        this.clock = clock;
+        this.warnings = new BackupWarnings(options.listener::warning);
+        this.startedAt = clock.instant();
+        this.healthReporter = new BackupHealthReporter(options.listener::event, this::warn, startedAt);
+        this.snapshotPendingAt = startedAt;
+
+        this.momentLog = new MomentLog(archive);
+        this.incidents = new IncidentTracker(archive.read());
+        this.replacements = new ReplacementDetector(archive.lastRead());
+        ShardRecorder.Context context = new ShardRecorder.Context(
+                archive,
+                options.snapshotInterval,
+                clock,
+                incidents,
+                source.newCommandResolver(),
+                options.listener::event,
+                this::warn);
+        this.recorders = new RecorderGroup(context, source.newPsyncSources(clock));
+        this.rotation = new FileRotation(momentLog, recorders, options.maxUploadLag, startedAt);
+        this.maintenance = new FolderMaintenance(context, momentLog, options.deletesExpired);
+        this.uploader = new ClosedFileUploader(
+                archive.folder(),
+                options.compresses,
+                options.uploadCommand,
+                options.maxUploadLag,
+                clock,
+                maintenance::onSlowUpload);
+    }
+
+    /** Runs the backup until the thread is interrupted or, with {@code once}, until a new moment is restorable. */
+    public void backUp(boolean once) throws IOException, InterruptedException {
+        archive.lastRead()
+                .latestTime()
+                .filter(time -> time.isAfter(startedAt.plusSeconds(1)))
+                .ifPresent(time -> options.listener.warning("The backup has restore points up to " + time
+                        + ", which is in the future. Check the system clock. Restores still default to the most recently"
+                        + " recorded restore point"));
+        Thread momentThread = new Thread(this::runMomentLoop, "lockstep-moments");
+        Thread maintenanceThread = new Thread(this::runMaintenanceLoop, "lockstep-tidy");
+        try (StalenessMonitor staleness = source.newStalenessMonitor(archive.folder())) {
+            momentThread.start();
+            for (long startMillis = clock.millis(); !(superviseOnce(staleness) && once); startMillis = clock.millis()) {
+                // Maintenance must know the active runs, and must not upload an index that is being replaced.
+                if (maintenanceThread.getState() == Thread.State.NEW && !recorders.isAnyResuming()) {
+                    maintenanceThread.start();
+                }
+                if (!momentThread.isAlive()
+                        || maintenanceThread.getState() == Thread.State.TERMINATED
+                        || recorders.hasAnyDied()) {
+                    throw new SyncException(
+                            "A backup thread failed with the error printed above. Restart the backup to resume it");
+                }
+                if (once && recorders.hasAnyUnreadableData()) {
+                    throw new SyncException(
+                            "The backup failed, because Lockstep could not restore what the source has sent."
+                                    + " The earlier restore points are kept. See the warning above for the cause");
+                }
+                if (once && warnings.havePersistedFor(STALL_TIMEOUT, clock.instant())) {
+                    throw new SyncException(
+                            "The backup failed: no new restore point was recorded for five minutes. See the earlier"
+                                    + " warnings for the cause");
+                }
+                sleepAfterIteration(once ? SECOND_MILLIS / 4 : SECOND_MILLIS, startMillis);
+            }
+        } finally {
+            Thread.interrupted(); // clears the flag, or the joins below would not wait
+            for (Thread thread : List.of(momentThread, maintenanceThread)) {
+                thread.interrupt();
+                thread.join();
+            }
+            recorders.stopAll();
+            // A continuous backup ends only by an exception, so it must finish here. The call below is reached only
+            // with once.
+            if (!once) {
+                tryMaintenance(this::finish);
+            }
+        }
+        detectReplacement();
+        finish();
+    }
+
+    private void detectReplacement() throws IOException, InterruptedException {
+        replacements.check(archive.lastRead(), source.primaries(), options.listener::warning);
+    }
+
+    /** Syncs the last moments to disk, and uploads the last files. */
+    private void finish() throws IOException, InterruptedException {
+        momentLog.closeCurrentFile();
+        BackupFolder backup = archive.read();
+        backup.force(); // a failed recorder has not closed its AOF file
+        // Instant.MAX makes all pending incidents due.
+        incidents.recordDueIncidents(backup, Instant.MAX, options.listener::warning);
+        // The second argument forbids any deletion if this process has recorded no restorable moment.
+        maintenance.protectRuns(
+                recorders.activeRuns(),
+                backup.latestTimeOfSession(archive.sessionId()).isEmpty());
+        maintenance.runOnce(uploader);
+    }
+
+    /** Sleeps ten times as long as the iteration took, up to ten seconds, since each iteration reads all indexes of the folder. */
+    private void sleepAfterIteration(long minMillis, long startMillis) throws InterruptedException {
+        Thread.sleep(Math.max(minMillis, Math.min(10 * SECOND_MILLIS, 10 * (clock.millis() - startMillis))));
+    }
+
+    /**
+     * Runs one iteration: starts and stops recorders, reports health, rotates files, and updates which runs must be kept.
+     *
+     * @param staleness checks whether the source still receives the application's writes
+     * @return whether {@code --once} may end. The staleness check must have a result, and this process must have recorded a restorable
+     *     moment after all due snapshots were taken
+     */
+    private boolean superviseOnce(StalenessMonitor staleness) throws InterruptedException {
+        BackupFolder backup;
+        try {
+            backup = archive.read();
+        } catch (OperatorNeededException e) {
+            warn(String.valueOf(e.getMessage()));
+            return false;
+        }
+        recorders.reconcile(source.shards(), backup);
+        Instant now = clock.instant();
+        Instant latest = backup.latestTimeOfSession(archive.sessionId()).orElse(null);
+        healthReporter.update(backup, latest, snapshotPendingAt, now);
+        rotateAndRecordIncidents(backup, now);
+        boolean awaitsFirstMoment =
+                latest == null && startedAt.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
+        // Nothing may be deleted while a key loss may be undetected, or the moment before it is not yet saved under a
+        // name.
+        maintenance.protectRuns(recorders.activeRuns(), incidents.hasUnnamedLoss() || awaitsFirstMoment);
+        // Reset while a snapshot is pending, and also if the clock was set back.
+        snapshotPendingAt =
+                recorders.haveCurrentSnapshots() && !snapshotPendingAt.isAfter(now) ? snapshotPendingAt : now;
+        return staleness.update(latest, ReplacementDetector.staleReason(backup).orElse(null), now)
+                && latest != null
+                && latest.isAfter(snapshotPendingAt);
+    }
+
+    /** Rotates the files if that is due, and names the moments before key losses. */
+    private void rotateAndRecordIncidents(BackupFolder backup, Instant now) throws InterruptedException {
+        try {
+            rotation.rotateIfDue(backup, now);
+            incidents.recordDueIncidents(backup, now, options.listener::warning);
+        } catch (IOException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            warn("Cannot write the backup's restore points: " + FileText.describeWithPath(e));
+        }
+    }
+
+    private void warn(String text) {
+        warnings.add(text, clock.instant());
+    }
+
+    private void runMomentLoop() {
+        Instant lastExact = startedAt;
+        try (MomentSource momentSource = source.newMomentSource(clock)) {
+            while (true) {
+                try {
+                    RecordedMoment moment = momentSource.captureNextPeriodic();
+                    maintenance.setClockSkew(momentSource.clockSkew(moment));
+                    incidents.onMoment(moment);
+                    momentLog.add(moment);
+                    if (options.exactMomentInterval != null
+                            && Duration.between(lastExact, moment.time()).abs().compareTo(options.exactMomentInterval)
+                                    >= 0) {
+                        lastExact = moment.time();
+                        recordExactMoment(momentSource);
+                    }
+                } catch (RetryLaterException | IOException | RuntimeException e) {
+                    if (Thread.interrupted()) {
+                        return;
+                    }
+                    momentLog.recordGap(String.valueOf(e.getMessage()));
+                    warn("The backup cannot record a restore point (will retry), because " + reasonOf(e));
+                }
+            }
+        } catch (InterruptedException e) {
+            // the backup ends
+        }
+    }
+
+    /** Records a moment that is consistent across shards, by pausing writes briefly. */
+    private void recordExactMoment(MomentSource momentSource) throws InterruptedException {
+        try {
+            RecordedMoment moment = momentSource.captureExact();
+            MomentLog.addNamed(
+                    archive.folder(),
+                    MomentLog.timestampedName(MomentLog.AUTO_NAME_PREFIX, moment.time()),
+                    moment,
+                    null);
+        } catch (RetryLaterException | IOException | OperatorNeededException e) {
+            warn("Skipped a restore point scheduled by --moment-every, because " + reasonOf(e));
+        }
+    }
+
+    private void runMaintenanceLoop() {
+        try {
+            while (true) {
+                tryMaintenance(this::detectReplacement);
+                long startMillis = clock.millis();
+                sleepAfterIteration(
+                        tryMaintenance(() -> maintenance.runOnce(uploader)) ? 2 * SECOND_MILLIS : 15 * SECOND_MILLIS,
+                        startMillis);
+            }
+        } catch (InterruptedException e) {
+            // the backup ends
+        }
+    }
+
+    private interface Step {
+        void run() throws IOException, InterruptedException;
+    }
+
+    /** Returns whether the step succeeded. A failure becomes a warning. */
+    private boolean tryMaintenance(Step step) throws InterruptedException {
+        try {
+            step.run();
+            return true;
+        } catch (IOException | OperatorNeededException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            warn("Cannot delete, compress or upload a backup file: " + FileText.describeWithPath(e));
+            return false;
+        }
+    }
+
+    /** Returns why a restore point was not recorded, as a clause that can follow "because". */
+    private static String reasonOf(Exception failure) {
+        String text = FileText.describeWithPath(failure);
+        return failure instanceof IOException ? "the backup directory could not be written (" + text + ")" : text;
+    }
+}

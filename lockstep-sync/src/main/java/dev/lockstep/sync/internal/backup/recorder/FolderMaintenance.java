@@ -1,0 +1,164 @@
+package dev.lockstep.sync.internal.backup.recorder;
+
+import dev.lockstep.sync.internal.backup.archive.BackupFolder;
+import dev.lockstep.sync.internal.backup.archive.ClosedFileUploader;
+import dev.lockstep.sync.internal.backup.archive.FileId;
+import dev.lockstep.sync.internal.backup.archive.MomentLog;
+import dev.lockstep.sync.internal.backup.archive.Retention;
+import java.io.IOException;
+import java.nio.file.FileStore;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Maintains a backup folder: updates the header's file list, compresses and uploads closed files, and deletes expired moments (restore
+ * points) and runs (snapshots with their later writes). One thread at a time may use it.
+ */
+final class FolderMaintenance {
+    private static final Duration CLOCK_SKEW_WARNING_THRESHOLD = Duration.ofMinutes(5);
+
+    /** The room for writes that must remain on the disk, besides that for new snapshots. At most a tenth of the disk. */
+    private static final long WRITE_RESERVE_BYTES = 1L << 30;
+
+    /** Tells whether the disk has room for the backup to go on. */
+    interface DiskCheck {
+        boolean hasRoom(BackupFolder backup) throws IOException;
+    }
+
+    private final ShardRecorder.Context context;
+    private final MomentLog momentLog;
+    private final boolean deletesExpired;
+    private final DiskCheck disk;
+    private volatile Set<Path> activeRuns = Set.of();
+    private volatile boolean mayDelete;
+    private volatile @Nullable Duration clockAhead;
+    private @Nullable BackupFolder lastRead;
+    private Instant uploadedUntil = Instant.EPOCH;
+
+    FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired) {
+        this(context, momentLog, deletesExpired, FolderMaintenance::hasRoom);
+    }
+
+    FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired, DiskCheck disk) {
+        this.disk = disk;
+        this.context = context;
+        this.momentLog = momentLog;
+        this.deletesExpired = deletesExpired;
+    }
+
+    /**
+     * Sets the runs that must not be deleted. Any thread may call this.
+     *
+     * @param runs the runs that are being written
+     * @param protectAll whether to delete nothing, because the source may have lost keys and the moment before that loss is not yet
+     *     protected
+     */
+    void protectRuns(Set<Path> runs, boolean protectAll) {
+        activeRuns = runs;
+        mayDelete = !protectAll;
+    }
+
+    /**
+     * Sets how far this machine's clock is ahead of the source's. A moment expires only when it is old enough by both clocks, so nothing
+     * expires before the first call. Any thread may call this.
+     */
+    void setClockSkew(Duration skew) {
+        clockAhead = skew.isNegative() ? Duration.ZERO : skew;
+        if (skew.abs().compareTo(CLOCK_SKEW_WARNING_THRESHOLD) > 0) {
+            context.warnings()
+                    .accept("The clock of this machine is "
+                            + skew.abs().plusSeconds(30).toMinutes() + " minutes "
+                            + (skew.isNegative() ? "behind" : "ahead of")
+                            + " the source's. The timestamps of restore points may be wrong, but none will be deleted early."
+                            + " Synchronize the clocks with NTP");
+        }
+    }
+
+    /** Moments before this time expire. */
+    private Instant retentionCutoff() {
+        Duration ahead = clockAhead;
+        return deletesExpired && ahead != null
+                ? context.clock().instant().minus(ahead).minus(context.archive().retention())
+                : Instant.EPOCH;
+    }
+
+    /** Uploads files before it deletes any. What could not be uploaded stays, as long as the disk has room. */
+    void runOnce(ClosedFileUploader uploader) throws IOException, InterruptedException {
+        uploadedUntil = uploader.uploadedUntil();
+        Pass pass = new Pass();
+        try {
+            pass.updateHeader();
+            uploader.compressAndUpload(pass.backup, pass.firstOpenId);
+        } catch (IOException e) {
+            pass.deleteExpired(/* isUploaded= */ false);
+            throw e;
+        }
+        pass.deleteExpired(/* isUploaded= */ true);
+    }
+
+    /** Warns of a slow upload and deletes expired files, so that a hanging command does not fill the disk. */
+    void onSlowUpload(String warning) throws IOException {
+        context.warnings().accept(warning);
+        Pass pass = new Pass();
+        pass.updateHeader();
+        pass.deleteExpired(/* isUploaded= */ false);
+    }
+
+    /** A snapshot takes twice its size while it arrives. */
+    private static boolean hasRoom(BackupFolder backup) throws IOException {
+        FileStore store = Files.getFileStore(backup.folder());
+        return store.getUsableSpace()
+                > 2 * backup.latestSnapshotBytes() + Math.min(WRITE_RESERVE_BYTES, store.getTotalSpace() / 10);
+    }
+
+    /** One pass over the folder. The folder is read last, so that no other field is newer than that view. */
+    private final class Pass {
+        private final Instant cutoff = retentionCutoff();
+        /** Moment files with this or a later ID may still grow, so they are neither listed in the header nor uploaded. */
+        private final FileId firstOpenId = momentLog.firstOpenFileId();
+
+        private final Set<Path> protectedRuns = activeRuns;
+        private final boolean wasAllowedToDelete = mayDelete;
+        private final BackupFolder backup = context.archive().read();
+
+        Pass() {
+            lastRead = backup;
+        }
+
+        void updateHeader() throws IOException {
+            Retention.updateHeader(context.archive(), backup, cutoff, firstOpenId);
+        }
+
+        void deleteExpired(boolean isUploaded) throws IOException {
+            if (!wasAllowedToDelete || lastRead != backup) { // if lastRead differs, onSlowUpload has run a newer pass
+                return;
+            }
+            Instant safeCutoff = isUploaded || cutoff.isBefore(uploadedUntil) ? cutoff : uploadedUntil;
+            for (Path run : Retention.deleteExpired(backup, safeCutoff, protectedRuns)) {
+                context.events().accept("Deleted the expired backup data in " + run);
+            }
+            if (safeCutoff.isBefore(cutoff)) {
+                makeRoom(safeCutoff);
+            }
+        }
+
+        /** Deletes the oldest expired runs that are not uploaded. A full disk would stop the backup, which costs newer writes. */
+        private void makeRoom(Instant safeCutoff) throws IOException {
+            for (Instant next : Retention.cutoffsBetween(backup, safeCutoff, cutoff)) {
+                if (disk.hasRoom(backup)) {
+                    return;
+                }
+                for (Path run : Retention.deleteExpired(context.archive().read(), next, protectedRuns)) {
+                    context.warnings()
+                            .accept(
+                                    "Deleted the expired backup data in " + run
+                                            + " before it was uploaded, because the disk is nearly full. Repair the upload, or free disk space");
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,419 @@
+package dev.lockstep.sync.internal.backup.recorder;
+
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.LossCandidate;
+import dev.lockstep.sync.internal.backup.archive.BackupFolder;
+import dev.lockstep.sync.internal.backup.archive.BackupRun;
+import dev.lockstep.sync.internal.backup.archive.MomentLimits;
+import dev.lockstep.sync.internal.backup.archive.MomentLog;
+import dev.lockstep.sync.internal.backup.archive.RecordedIncident;
+import dev.lockstep.sync.internal.backup.archive.RecordedMoment;
+import dev.lockstep.sync.internal.backup.archive.Retention;
+import dev.lockstep.sync.internal.backup.recorder.KeyCountDropDetector.Loss;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.SlotRange;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeMap;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Tracks incidents at a backup's source: flushes seen in the replication streams, and key losses seen in the key counts. For each, it
+ * stores the preceding moment (restore point) under a name, and tells the user how to restore it. If the start of a loss is uncertain, it
+ * names several candidate moments. Thread-safe.
+ *
+ * <p>Incidents are queued, and {@link #recordDueIncidents} stores them a few seconds later. A moment before the loss of most keys may be
+ * <em>pinned</em>, which exempts it from expiry. A <em>clean-up</em> is an apparent loss: a restore into the source has deleted its
+ * temporary (staging) keys.
+ */
+final class IncidentTracker {
+    /** A flush appears both in the stream and in the key counts. Waiting this long merges the two into one report. */
+    private static final Duration COALESCE_WINDOW = Duration.ofSeconds(2);
+
+    /** Equal flushes within this time are one incident, since some applications flush all the time. */
+    private static final Duration FLUSH_DEDUP_WINDOW = Duration.ofSeconds(10);
+
+    /** Parsing a day of moments takes seconds, so a start reads only the recent ones in full. */
+    static final Duration FULL_REPLAY_WINDOW = Duration.ofMinutes(30);
+
+    /** Outside that window, only one in this many moments is replayed. */
+    static final int REPLAY_STRIDE = 30;
+
+    private static final String NO_MOMENT_SUFFIX = ", and the backup has no earlier restore point";
+
+    /**
+     * A command in the stream of a shard.
+     *
+     * @param positionBefore the position just before it
+     * @param command such as {@code FLUSHALL}
+     * @param time when the primary ran it
+     */
+    record Flush(
+            int shard,
+            Path run,
+            Position positionBefore,
+            String command,
+            int database,
+            Instant time,
+            Instant receivedAt) {
+
+        String description() {
+            return "The source has run " + command + (command.equals("FLUSHDB") ? " in database " + database : "");
+        }
+    }
+
+    private record NamedFlush(RecordedMoment moment, RecordedIncident incident) {
+
+        /**
+         * Whether the moment before this flush makes another candidate moment redundant, which is the case if it has at least 90% of that
+         * candidate's keys. The exception is an EARLIEST candidate (the earliest possible start of the loss) from well before the flush,
+         * since it may precede an earlier stage of the loss.
+         */
+        boolean supersedes(LossCandidate candidate, RecordedMoment other) {
+            return moment.keyCount() >= other.keyCount() - other.keyCount() / 10
+                    && (candidate != LossCandidate.EARLIEST
+                            || !other.time().isBefore(moment.time().minus(COALESCE_WINDOW)));
+        }
+    }
+
+    private final List<Flush> pendingFlushes = new ArrayList<>();
+    private final List<Loss> pendingLosses = new ArrayList<>();
+    private final Map<String, Instant> flushTimeByDescription = new HashMap<>();
+
+    /** How many temporary keys of restores were removed, by second. */
+    private final TreeMap<Long, Long> stagingDeletionsBySecond = new TreeMap<>();
+
+    /**
+     * Finds losses in the key counts. Each loss comes with candidate moments: LAST is right before a sudden drop, and EARLIEST and LATEST
+     * bound an uncertain start. The detector calls a loss pending, and holds it back, while the count is still falling.
+     */
+    private final KeyCountDropDetector detector = new KeyCountDropDetector(pendingLosses::add);
+
+    /** Replays the folder's last day, so that it also notices a loss that began before this process did. */
+    IncidentTracker(BackupFolder backup) throws IOException {
+        List<RecordedIncident> knownIncidents = backup.namedMoments().stream()
+                .map(BackupFolder.NamedMoment::incident)
+                .filter(Objects::nonNull)
+                .toList();
+        Instant latest = backup.latestTime().orElse(Instant.EPOCH);
+        Instant lastLoss = backup.namedMoments().stream()
+                .flatMap(namedMoment -> Stream.ofNullable(namedMoment.incident())
+                        .filter(incident -> incident.lostMostKeys()
+                                || namedMoment.name().startsWith(RecordedIncident.BEFORE_CLEAN_UP_PREFIX)))
+                .map(RecordedIncident::time)
+                .max(Comparator.naturalOrder())
+                .orElse(Instant.MIN);
+        backup.replay(
+                latest.minus(KeyCountDropDetector.WINDOW),
+                latest.minus(FULL_REPLAY_WINDOW),
+                REPLAY_STRIDE,
+                moment -> detector.replay(moment, lastLoss));
+        pendingLosses.removeIf(loss -> knownIncidents.stream().anyMatch(incident -> loss.isCoveredBy(incident.time())));
+    }
+
+    /** Must be called for each periodic moment. */
+    synchronized void onMoment(RecordedMoment moment) {
+        detector.add(moment);
+    }
+
+    /**
+     * Queues a flush. A repetition within {@code FLUSH_DEDUP_WINDOW} is ignored, unless it comes from another shard while the first flush
+     * is still queued.
+     */
+    synchronized void onFlush(Flush flush) {
+        flushTimeByDescription
+                .values()
+                .removeIf(time -> Duration.between(time, flush.time).abs().compareTo(FLUSH_DEDUP_WINDOW) > 0);
+        if (flushTimeByDescription.putIfAbsent(flush.description(), flush.time) == null) {
+            pendingFlushes.add(flush);
+        } else if (pendingFlushes.stream().anyMatch(other -> other.description().equals(flush.description()))
+                && pendingFlushes.stream()
+                        .noneMatch(other -> other.shard == flush.shard
+                                && other.description().equals(flush.description()))) {
+            pendingFlushes.add(flush); // the moment must precede it on each shard
+        }
+    }
+
+    /** A restore into the source has removed one of its temporary keys. */
+    synchronized void onStagingKeyDeleted(Instant time) {
+        stagingDeletionsBySecond.merge(time.getEpochSecond(), 1L, Long::sum);
+        stagingDeletionsBySecond
+                .headMap(time.minus(FULL_REPLAY_WINDOW).getEpochSecond())
+                .clear();
+    }
+
+    /** Whether the loss is only a restore deleting its temporary keys, with most other keys still present. */
+    private synchronized boolean isCleanUp(Loss loss) {
+        KeyCountSeries.Sample before = loss.candidates().values().iterator().next();
+        long removed = stagingDeletionsBySecond.tailMap(before.time().getEpochSecond()).values().stream()
+                .mapToLong(Long::longValue)
+                .sum();
+        return removed > 0 && 2 * loss.remainingKeys() >= before.keys() - removed;
+    }
+
+    /**
+     * Names the moment before a clean-up, without warning or pinning, so that the replay after a restart does not mistake it for a loss.
+     */
+    private static void nameCleanUp(Loss loss, BackupFolder backup) throws IOException {
+        Optional<RecordedMoment> before =
+                candidatesOf(loss, backup).values().stream().findFirst();
+        if (before.isPresent()) {
+            storeNamedMoment(
+                    backup,
+                    MomentLog.timestampedName(RecordedIncident.BEFORE_CLEAN_UP_PREFIX, loss.time()),
+                    before.get(),
+                    new RecordedIncident(
+                            loss.time(), "A restore has removed its temporary keys", false, LossCandidate.LAST));
+        }
+    }
+
+    /** Whether the moment before a loss has no name yet. Until it has one, retention would not keep it. */
+    synchronized boolean hasUnnamedLoss() {
+        return !pendingLosses.isEmpty() || detector.hasPendingLoss();
+    }
+
+    /**
+     * Stores named moments for all queued incidents, once any of them is older than {@code COALESCE_WINDOW}. Does nothing while the key
+     * count is still falling, or the writes before a loss are still arriving.
+     *
+     * @param now {@link Instant#MAX} to store all incidents without waiting
+     * @param warnings receives a message for each incident
+     */
+    void recordDueIncidents(BackupFolder backup, Instant now, Consumer<String> warnings) throws IOException {
+        List<Flush> dueFlushes;
+        List<Loss> dueLosses;
+        synchronized (this) {
+            detector.reportIfEnded(now);
+            boolean isDue = Stream.concat(
+                            pendingFlushes.stream().map(Flush::receivedAt),
+                            pendingLosses.stream().map(Loss::time))
+                    .anyMatch(time -> Duration.between(time, now).abs().compareTo(COALESCE_WINDOW) > 0);
+            if (!isDue
+                    || detector.hasPendingLoss()
+                    || pendingLosses.stream().anyMatch(loss -> awaitsWrites(loss, backup, now))) {
+                return;
+            }
+            dueFlushes = List.copyOf(pendingFlushes);
+            dueLosses = List.copyOf(pendingLosses);
+        }
+        // Store one moment for all the flushes, and then the candidates of each loss.
+        boolean lostMostKeys = dueLosses.stream().anyMatch(Loss::lostMostKeys);
+        RecordedMoment beforeFlush = dueFlushes.isEmpty() ? null : findMomentBefore(dueFlushes, backup);
+        NamedFlush namedFlush = null;
+        if (beforeFlush != null) {
+            long remainingKeys = backup.findLastMoment((moment, runs) -> true)
+                    .map(RecordedMoment::keyCount)
+                    .orElse(-1L);
+            RecordedIncident incident = new RecordedIncident(
+                    dueFlushes.get(0).time,
+                    dueFlushes.stream().map(Flush::description).distinct().collect(Collectors.joining(". "))
+                            + describeShards(dueFlushes, beforeFlush),
+                    lostMostKeys || (remainingKeys >= 0 && 2 * remainingKeys < beforeFlush.keyCount()),
+                    LossCandidate.LAST);
+            String name = storeNamedMoment(
+                    backup,
+                    MomentLog.timestampedName(
+                            "before-" + dueFlushes.get(0).command.toLowerCase(Locale.ROOT), incident.time()),
+                    beforeFlush,
+                    incident);
+            warnings.accept(incident.description() + " (detected at " + incident.time() + ")"
+                    + restoreAdvice(LossCandidate.LAST, name, beforeFlush) + expiryNote(backup, name));
+            namedFlush = new NamedFlush(beforeFlush, incident);
+        } else if (!dueFlushes.isEmpty()) {
+            warnings.accept(dueFlushes.get(0).description() + NO_MOMENT_SUFFIX);
+        }
+        for (Loss loss : dueLosses) {
+            if (loss.lostMostKeys() && isCleanUp(loss)) {
+                nameCleanUp(loss, backup);
+            } else {
+                recordLoss(loss, namedFlush, backup, warnings);
+            }
+        }
+        synchronized (this) {
+            pendingFlushes.subList(0, dueFlushes.size()).clear();
+            pendingLosses.subList(0, dueLosses.size()).clear();
+        }
+    }
+
+    /** Whether the moment before a loss may still become restorable. Under load, writes reach the folder later than moments. */
+    private static boolean awaitsWrites(Loss loss, BackupFolder backup, Instant now) {
+        return backup.latestTime()
+                        .filter(loss.latestCandidate().time()::isAfter)
+                        .isPresent()
+                && Duration.between(loss.time(), now).abs().compareTo(MomentLimits.MAX_WRITE_DELAY) < 0;
+    }
+
+    /**
+     * Stores each candidate moment of a loss under a name, and warns the user. Omits the candidates that a flush at the same time makes
+     * redundant; {@code flush} is null if there was none.
+     */
+    private static void recordLoss(
+            Loss loss, @Nullable NamedFlush flush, BackupFolder backup, Consumer<String> warnings) throws IOException {
+        Map<LossCandidate, RecordedMoment> candidates = candidatesOf(loss, backup);
+        if (candidates.isEmpty()) {
+            warnings.accept(loss.description() + NO_MOMENT_SUFFIX);
+        }
+        LossCandidate preferred = loss.candidates().keySet().iterator().next();
+        RecordedIncident cause = new RecordedIncident(loss.time(), loss.description(), loss.lostMostKeys(), preferred);
+        if (flush != null) {
+            candidates.entrySet().removeIf(entry -> flush.supersedes(entry.getKey(), entry.getValue()));
+            if (!candidates.containsKey(preferred)) {
+                cause = flush.incident; // so that the other candidates are pinned and released with the flush
+            }
+        }
+        String firstName = null;
+        StringBuilder text =
+                new StringBuilder(loss.description() + " (possible data loss, detected at " + loss.time() + ")");
+        for (Map.Entry<LossCandidate, RecordedMoment> entry : candidates.entrySet()) {
+            RecordedIncident incident =
+                    new RecordedIncident(cause.time(), cause.description(), cause.lostMostKeys(), entry.getKey());
+            String preferredName = MomentLog.timestampedName(RecordedIncident.BEFORE_LOSS_PREFIX, loss.time())
+                    + (entry.getKey() == preferred ? "" : "-" + incident.candidateLabel());
+            String name = storeNamedMoment(backup, preferredName, entry.getValue(), incident);
+            text.append(restoreAdvice(entry.getKey(), name, entry.getValue()));
+            firstName = firstName == null ? name : firstName;
+        }
+        if (firstName != null) {
+            warnings.accept(text + expiryNote(backup, firstName));
+        }
+    }
+
+    /** The restorable moments to name, the preferred one first. */
+    private static Map<LossCandidate, RecordedMoment> candidatesOf(Loss loss, BackupFolder backup) throws IOException {
+        Map<LossCandidate, RecordedMoment> candidates = new EnumMap<>(LossCandidate.class);
+        if (backup.momentOrEarlier(
+                        loss.latestCandidate().time(), loss.latestCandidate().keys())
+                .isEmpty()) {
+            return candidates;
+        }
+        for (Map.Entry<LossCandidate, KeyCountSeries.Sample> entry :
+                loss.candidates().entrySet()) {
+            backup.momentOrEarlier(entry.getValue().time(), entry.getValue().keys())
+                    .or(() -> backup.periods().stream()
+                            .map(BackupFolder.Period::first)
+                            .findFirst()) // the candidate has expired: use the oldest moment
+                    .filter(moment -> !candidates.containsValue(moment))
+                    .ifPresent(moment -> candidates.put(entry.getKey(), moment));
+        }
+        return candidates;
+    }
+
+    /** Empty for a source of one shard. */
+    private static String describeShards(List<Flush> dueFlushes, RecordedMoment before) {
+        List<String> slots = before.shards().stream()
+                .filter(shard -> dueFlushes.stream()
+                        .anyMatch(flush -> flush.positionBefore
+                                .replicationId()
+                                .equals(shard.position().replicationId())))
+                .map(shard -> SlotRange.abbreviate(shard.slots().toString()))
+                .toList();
+        if (before.shards().size() == 1 || slots.isEmpty()) {
+            return "";
+        }
+        return slots.size() == before.shards().size()
+                ? " on all shards"
+                : " on the shards with slots " + String.join(", ", slots);
+    }
+
+    /** Returns null if no restorable moment precedes the flushes. */
+    private static @Nullable RecordedMoment findMomentBefore(List<Flush> dueFlushes, BackupFolder backup)
+            throws IOException {
+        Flush first = dueFlushes.get(0);
+        RecordedMoment moment = backup.findLastMoment(
+                        (candidate, runs) -> !candidate.time().isAfter(first.time)
+                                && dueFlushes.stream().allMatch(flush -> isBefore(candidate, runs, flush)))
+                .orElse(null);
+        // A single shard can be restored at any position, so the moment is put right before the flush.
+        return moment == null || moment.shards().size() > 1
+                ? moment
+                : new RecordedMoment(
+                        first.time,
+                        List.of(new RecordedMoment.ShardState(
+                                first.positionBefore, moment.shards().get(0).slots(), moment.keyCount())));
+    }
+
+    /**
+     * Whether the moment's offset in the flushed shard is not past the flush. Offsets are compared only within the same run (a snapshot and
+     * its stream), or under the same replication ID.
+     */
+    private static boolean isBefore(RecordedMoment moment, List<BackupRun> runs, Flush flush) {
+        return IntStream.range(0, runs.size())
+                .filter(i -> runs.get(i).shard() == flush.shard)
+                .filter(i -> runs.get(i).folder().equals(flush.run)
+                        || moment.shards()
+                                .get(i)
+                                .position()
+                                .replicationId()
+                                .equals(flush.positionBefore.replicationId()))
+                .allMatch(i -> moment.shards().get(i).position().offset() <= flush.positionBefore.offset());
+    }
+
+    /** Stores a moment unless an earlier attempt has, and returns its name. A name that is taken gets a numeric suffix. */
+    private static String storeNamedMoment(
+            BackupFolder backup, String preferredName, RecordedMoment moment, RecordedIncident incident)
+            throws IOException {
+        BackupFolder current = reopen(backup);
+        for (BackupFolder.NamedMoment stored : current.namedMoments()) {
+            if (incident.equals(stored.incident())) {
+                return stored.name();
+            }
+        }
+        String name = preferredName;
+        for (int number = 2; current.hasMomentNamed(name); number++) {
+            name = preferredName + "-" + number;
+        }
+        MomentLog.addNamed(backup.folder(), name, moment, incident);
+        return name;
+    }
+
+    private static String restoreAdvice(LossCandidate candidate, String name, RecordedMoment moment) {
+        String subject = switch (candidate) {
+            case LAST, PEAK -> "The last restore point before the loss";
+            case EARLIEST ->
+                "The exact start of the loss is unknown. The earliest candidate restore point, " + moment.time() + ",";
+            case LATEST -> "The latest candidate restore point, " + moment.time() + ",";
+        };
+        if (moment.keyCount() < 0) {
+            return ". " + subject + " can be restored with --until " + name;
+        }
+        return ". " + subject + " has " + RecordedIncident.formatCount(moment.keyCount())
+                + " keys: restore it with --until " + name;
+    }
+
+    /** Empty unless a larger loss is pinned in place of this one. */
+    private static String expiryNote(BackupFolder backup, String name) throws IOException {
+        return Retention.pinnedInsteadOf(reopen(backup), name)
+                .map(other ->
+                        ". The restore point '" + name + "' expires after the --keep period: only one restore point"
+                                + " can be pinned, and '"
+                                + other
+                                + "' is already pinned because of a larger data loss. To pin the new one instead, run lockstep"
+                                + " backup --dir DIR --release "
+                                + other)
+                .orElse("");
+    }
+
+    /** Converts failures to {@link IOException}, on which the backup warns and retries. */
+    private static BackupFolder reopen(BackupFolder backup) throws IOException {
+        try {
+            return backup.reopen();
+        } catch (OperatorNeededException e) {
+            throw new IOException(e.getMessage(), e);
+        }
+    }
+}

@@ -1,0 +1,236 @@
+package dev.lockstep.sync.internal.backup.recorder;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.backup.archive.RecordedMoment;
+import dev.lockstep.sync.internal.transfer.server.CommandStats;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.source.SourceNodes;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.Keyspace;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Captures a backup's moments (restore points) by querying all primaries in parallel for their replication positions and slots. Confined to
+ * one thread.
+ */
+final class MomentSource implements AutoCloseable {
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
+    private static final RespCommand INFO = RespCommand.of("INFO");
+
+    private static final RespCommand EXEC = RespCommand.of("EXEC");
+    private static final int MAX_ATTEMPTS_DURING_MIGRATION = 3;
+    /** How much longer than a round trip writes are paused, in successive attempts. */
+    private static final List<Integer> EXTRA_PAUSE_MILLIS = List.of(25, 100, 400);
+    /** A server caches its clock while it works, so a pause may end this much early. */
+    private static final int MARGIN_MILLIS = 5;
+
+    private final ServerAccess source;
+    private final boolean sharded;
+    private final Clock clock;
+    private final SourceNodes nodes;
+    private final MomentSchedule schedule = new MomentSchedule();
+
+    /** How far this machine's clock is ahead of each primary's, as far as its replies have shown. */
+    private final Map<NodeAddress, Duration> skewByNode = new HashMap<>();
+
+    private @Nullable Instant serverTime;
+    private Duration lastLatency = Duration.ZERO;
+
+    /** When the last primary ran the latest query. */
+    private Instant sampledAt = Instant.MIN;
+
+    /** The part of {@code lastLatency} that precedes {@code sampledAt}. */
+    private Duration lastSampleDelay = Duration.ZERO;
+
+    MomentSource(ServerAccess source, Clock clock) {
+        this.source = source;
+        this.sharded = source.isSharded();
+        this.nodes = new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, TIMEOUT);
+        this.clock = clock;
+    }
+
+    /**
+     * Waits until just before the next full second, and captures a moment.
+     *
+     * @throws RetryLaterException if a primary does not reply, or keys migrate in both directions
+     */
+    RecordedMoment captureNextPeriodic() throws RetryLaterException, InterruptedException {
+        Thread.sleep(schedule.millisToWait(clock.millis()));
+        RecordedMoment moment = capture(0);
+        schedule.recordLatency(lastSampleDelay.toMillis(), nodes.roundTripTime());
+        return moment;
+    }
+
+    /**
+     * Captures a moment that is consistent across shards, by pausing writes until all primaries have replied. The pause is left to expire,
+     * because {@code CLIENT UNPAUSE} would also end the pause of a switchover or a cut-over. A single primary needs no pause.
+     */
+    RecordedMoment captureExact() throws RetryLaterException, InterruptedException {
+        RecordedMoment unpaused = capture(0); // fail before pausing writes if no moment can be captured
+        if (primaries().size() == 1) {
+            return unpaused;
+        }
+        int rttMillis = (int) nodes.roundTripTime().millis();
+        for (int extraMillis : EXTRA_PAUSE_MILLIS) {
+            int pauseMillis = rttMillis + extraMillis;
+            RecordedMoment moment = capture(pauseMillis);
+            if (lastLatency.toMillis() < pauseMillis - MARGIN_MILLIS) {
+                return moment;
+            }
+        }
+        throw new RetryLaterException("the primaries took " + lastLatency.toMillis()
+                + " ms to respond, which is too slow for a consistent restore point across shards");
+    }
+
+    /** How far this machine's clock was ahead of a primary's clock at the moment just captured; zero if no primary reports its time. */
+    Duration clockSkew(RecordedMoment moment) {
+        return serverTime == null ? Duration.ZERO : Duration.between(serverTime, moment.time());
+    }
+
+    /**
+     * Queries all primaries. A migrating key would be missed if its new node were sampled before the move, and its old node after it. So
+     * during a migration without a pause, this method queries twice, and uses the second sample of each primary that received keys in
+     * between.
+     *
+     * @param pauseMillis how long to pause writes; 0 for no pause
+     */
+    private RecordedMoment capture(int pauseMillis) throws RetryLaterException, InterruptedException {
+        List<ServerConnection> primaries = primaries();
+        Instant startedAt = clock.instant();
+        for (int attempt = 0; attempt < (pauseMillis > 0 ? 1 : MAX_ATTEMPTS_DURING_MIGRATION); attempt++) {
+            List<PrimarySample> samples = queryAll(primaries, pauseMillis);
+            if (pauseMillis == 0 && !PrimarySample.areSlotsStable(samples)) { // no key moves within a pause
+                samples = PrimarySample.mergeRounds(samples, queryAll(primaries, 0));
+            }
+            lastLatency = Duration.between(startedAt, clock.instant());
+            lastSampleDelay = Duration.between(startedAt, sampledAt);
+            // The samples are null if a primary both received and sent keys. The moment is also null if a node that
+            // was not sampled has a slot.
+            RecordedMoment moment =
+                    samples == null ? null : PrimarySample.toMoment(sampledAt.truncatedTo(ChronoUnit.MILLIS), samples);
+            if (moment != null) {
+                return moment;
+            }
+        }
+        throw new RetryLaterException("slots were migrating back and forth, or a slot had no reachable primary");
+    }
+
+    private List<PrimarySample> queryAll(List<ServerConnection> primaries, int pauseMillis)
+            throws RetryLaterException, InterruptedException {
+        Instant sentAt = clock.instant();
+        RespCommand pause = RespCommand.of("CLIENT", "PAUSE", Integer.toString(pauseMillis), "WRITE");
+        List<CompletableFuture<Reply>> pauseReplies = new ArrayList<>();
+        List<CompletableFuture<Reply>> queryReplies = new ArrayList<>();
+        for (ServerConnection node : primaries) {
+            if (pauseMillis > 0) {
+                pauseReplies.add(node.send(pause));
+            }
+            queryReplies.add(sendQuery(node));
+        }
+        List<Reply> replies = new ArrayList<>();
+        try {
+            for (int i = 0; i < primaries.size(); i++) {
+                if (pauseMillis > 0) {
+                    primaries.get(i).await(pauseReplies.get(i), pause);
+                }
+                replies.add(primaries.get(i).await(queryReplies.get(i), sharded ? EXEC : INFO));
+            }
+        } catch (RetryLaterException e) {
+            close();
+            throw e;
+        }
+        Instant receivedAt = clock.instant();
+        sampledAt = primaries.isEmpty() ? receivedAt : Instant.MIN;
+        List<PrimarySample> samples = new ArrayList<>();
+        for (int i = 0; i < replies.size(); i++) {
+            Reply reply = replies.get(i);
+            samples.add(parseSample(sharded ? reply.elements() : List.of(reply)));
+            Instant time = serverTime == null
+                    ? receivedAt
+                    : toLocalTime(primaries.get(i).node(), serverTime, sentAt, receivedAt);
+            sampledAt = time.isAfter(sampledAt) ? time : sampledAt;
+        }
+        return samples;
+    }
+
+    /** A reply may wait on a slow link, so only the primary's clock dates it. Its skew is corrected until the time fits the request. */
+    private Instant toLocalTime(NodeAddress node, Instant nodeTime, Instant sentAt, Instant receivedAt) {
+        Instant estimate = nodeTime.plus(skewByNode.getOrDefault(node, Duration.ZERO));
+        Instant time = Collections.min(List.of(receivedAt, Collections.max(List.of(sentAt, estimate))));
+        skewByNode.put(node, Duration.between(nodeTime, time));
+        return time;
+    }
+
+    private CompletableFuture<Reply> sendQuery(ServerConnection node) {
+        if (!sharded) {
+            return node.send(INFO);
+        }
+        node.send(RespCommand.of("MULTI"));
+        node.send(INFO);
+        node.send(RespCommand.of("CLUSTER", "NODES"));
+        node.send(RespCommand.of("INFO", "commandstats"));
+        return node.send(EXEC);
+    }
+
+    /** @param replies the replies to INFO and, in a cluster, to CLUSTER NODES and INFO commandstats */
+    private PrimarySample parseSample(List<Reply> replies) throws RetryLaterException {
+        Position position = replies.get(0).primaryPosition();
+        InfoText info = replies.get(0).info();
+        if (position == null) {
+            throw new RetryLaterException("a shard was failing over");
+        }
+        if (info.number("loading", 0) == 1) {
+            throw new RetryLaterException("a primary was loading its dataset");
+        }
+        long micros = info.number("server_time_usec", -1);
+        serverTime = micros < 0 ? null : Instant.EPOCH.plus(micros, ChronoUnit.MICROS);
+        Map<String, Long> calls =
+                CommandStats.calls(sharded ? String.valueOf(replies.get(2).string()) : "");
+        // The last two arguments count incoming and outgoing key migrations.
+        return new PrimarySample(
+                position,
+                Keyspace.totalKeys(Keyspace.of(info)),
+                sharded ? String.valueOf(replies.get(1).string()) : "",
+                calls.getOrDefault("restore-asking", 0L),
+                calls.getOrDefault("migrate", 0L));
+    }
+
+    private List<ServerConnection> primaries() throws RetryLaterException, InterruptedException {
+        List<Node> primaries = new ArrayList<>();
+        for (Shard shard : source.shards()) {
+            Node primary = shard.primary();
+            if (!RecorderGroup.mayHaveKeys(shard)) {
+                continue;
+            }
+            if (primary == null || !primary.reachable()) {
+                throw new RetryLaterException("shard " + shard.name() + " had no reachable primary");
+            }
+            primaries.add(primary);
+        }
+        return nodes.connectionTo(primaries);
+    }
+
+    /** The next moment opens the connections again. */
+    @Override
+    public void close() {
+        nodes.close();
+    }
+}

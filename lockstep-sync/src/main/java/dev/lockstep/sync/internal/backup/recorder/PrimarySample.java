@@ -1,0 +1,134 @@
+package dev.lockstep.sync.internal.backup.recorder;
+
+import dev.lockstep.format.internal.key.SlotSets;
+import dev.lockstep.sync.internal.backup.archive.RecordedMoment;
+import dev.lockstep.sync.internal.backup.archive.ShardSlots;
+import dev.lockstep.sync.internal.transfer.server.SlotView;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.NodeLine;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One primary's state, read in a single transaction. The samples of all primaries combine into a moment (restore point) of a backup.
+ *
+ * @param clusterNodes the reply to {@code CLUSTER NODES}; empty outside a Redis Cluster
+ * @param migrationsIn how many keys it has received through {@code MIGRATE}
+ * @param migrationsOut how often it has run {@code MIGRATE}
+ */
+record PrimarySample(Position position, long keyCount, String clusterNodes, long migrationsIn, long migrationsOut) {
+
+    /** Whether each slot has exactly one owner, and none is migrating. */
+    static boolean areSlotsStable(List<PrimarySample> samples) {
+        BitSet owned = new BitSet();
+        BitSet known = new BitSet();
+        for (PrimarySample sample : samples) {
+            SlotView view = SlotView.parse(sample.clusterNodes);
+            if (!view.isStable() || view.owned().intersects(owned)) {
+                return false;
+            }
+            owned.or(view.owned());
+            view.others().values().forEach(known::or);
+        }
+        known.andNot(owned);
+        return known.isEmpty();
+    }
+
+    /**
+     * Picks one of two samples for each primary, so that the moment contains every migrating key. A key would be missed if its receiver was
+     * sampled before the move and its sender after. So the second sample is used for each primary that received keys in between.
+     *
+     * @return null if such a primary has also sent keys
+     */
+    static @Nullable List<PrimarySample> mergeRounds(List<PrimarySample> first, List<PrimarySample> second) {
+        List<PrimarySample> chosen = new ArrayList<>();
+        for (int i = 0; i < first.size(); i++) {
+            boolean received = first.get(i).migrationsIn != second.get(i).migrationsIn;
+            if (received && first.get(i).migrationsOut != second.get(i).migrationsOut) {
+                return null;
+            }
+            chosen.add((received ? second : first).get(i));
+        }
+        return chosen;
+    }
+
+    /** Returns null if a node that was not sampled has a slot, or some of its keys. */
+    static @Nullable RecordedMoment toMoment(Instant time, List<PrimarySample> samples) {
+        List<SlotView> views = samples.stream()
+                .map(sample -> SlotView.parse(sample.clusterNodes))
+                .toList();
+        Map<String, BitSet> importingByNodeId = new HashMap<>();
+        views.forEach(view -> importingByNodeId.put(view.id(), view.ownedOrImporting()));
+        BitSet uncoveredSlots = new BitSet();
+        for (int i = 0; i < views.size(); i++) {
+            views.get(i).others().values().forEach(uncoveredSlots::or);
+            for (Map.Entry<Integer, String> move : views.get(i).migrating().entrySet()) {
+                BitSet receiver = importingByNodeId.get(move.getValue());
+                if (receiver != null) {
+                    receiver.set(move.getKey());
+                } else if (samples.get(i).seesAsPrimary(move.getValue())) {
+                    return null;
+                }
+            }
+        }
+        List<RecordedMoment.ShardState> shards = new ArrayList<>();
+        for (int i = 0; i < views.size(); i++) {
+            BitSet owned = samples.get(i).clusterNodes.isEmpty()
+                    ? SlotSets.all()
+                    : views.get(i).owned();
+            BitSet incoming =
+                    Objects.requireNonNull(importingByNodeId.get(views.get(i).id()));
+            incoming.andNot(owned);
+            owned = withoutHandedOver(owned, i, samples, views);
+            if (!owned.isEmpty() || !incoming.isEmpty()) {
+                shards.add(new RecordedMoment.ShardState(
+                        samples.get(i).position,
+                        new ShardSlots(SlotRange.of(owned), SlotRange.of(incoming)),
+                        samples.get(i).keyCount));
+            }
+        }
+        shards.forEach(shard -> uncoveredSlots.andNot(shard.slots().all()));
+        return uncoveredSlots.isEmpty() && !shards.isEmpty() ? new RecordedMoment(time, shards) : null;
+    }
+
+    /**
+     * At the end of an atomic migration both primaries claim the slots, until the former owner learns of it. The new owner has all their
+     * keys, and the higher configuration epoch.
+     */
+    private static BitSet withoutHandedOver(
+            BitSet claimed, int index, List<PrimarySample> samples, List<SlotView> views) {
+        BitSet kept = (BitSet) claimed.clone();
+        for (int other = 0; other < views.size(); other++) {
+            if (other != index
+                    && views.get(other).owned().intersects(kept)
+                    && samples.get(other).epoch() > samples.get(index).epoch()) {
+                kept.andNot(views.get(other).owned());
+            }
+        }
+        views.get(index).migrating().keySet().stream().filter(claimed::get).forEach(kept::set);
+        return kept;
+    }
+
+    private long epoch() {
+        return NodeLine.parseAll(clusterNodes).stream()
+                .filter(NodeLine::isMyself)
+                .mapToLong(NodeLine::epoch)
+                .findFirst()
+                .orElse(0);
+    }
+
+    /** Whether this primary sees a node as a living primary. A slot may still be marked as migrating to a node that is gone. */
+    private boolean seesAsPrimary(String id) {
+        return NodeLine.parseAll(clusterNodes).stream()
+                .anyMatch(line -> line.id().equals(id)
+                        && line.isPrimary()
+                        && !line.flags().contains("fail"));
+    }
+}

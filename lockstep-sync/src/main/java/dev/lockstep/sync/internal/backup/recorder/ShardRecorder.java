@@ -1,0 +1,533 @@
+package dev.lockstep.sync.internal.backup.recorder;
+
+import dev.lockstep.format.internal.command.CanonicalForm;
+import dev.lockstep.format.internal.command.CommandStream;
+import dev.lockstep.format.internal.command.OpenImports;
+import dev.lockstep.format.internal.command.ReplicatedCommand;
+import dev.lockstep.format.internal.command.ReplicationUnit;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.command.SlotMigrationEvent;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.failure.SlotsMovedException;
+import dev.lockstep.format.internal.failure.StreamStopsException;
+import dev.lockstep.format.internal.key.Staging;
+import dev.lockstep.format.internal.rdb.RdbSplitter;
+import dev.lockstep.format.internal.rdb.SnapshotBytes;
+import dev.lockstep.sync.internal.backup.archive.BackupArchive;
+import dev.lockstep.sync.internal.backup.archive.RunWriter;
+import dev.lockstep.sync.internal.backup.archive.UnreadableDataException;
+import dev.lockstep.sync.internal.transfer.source.PrimaryPoller;
+import dev.lockstep.sync.internal.transfer.source.PsyncSource;
+import dev.lockstep.sync.internal.transfer.source.SourceListener;
+import dev.lockstep.sync.internal.transfer.source.SourceState;
+import dev.lockstep.sync.internal.transfer.spool.Disk;
+import dev.lockstep.sync.internal.transfer.spool.Generation;
+import dev.lockstep.sync.internal.transfer.spool.SnapshotAbandonedException;
+import dev.lockstep.sync.internal.transfer.spool.Spool;
+import dev.lockstep.sync.internal.transfer.spool.SpoolLimits;
+import dev.lockstep.sync.internal.transfer.spool.StreamStart;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.internal.FileText;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiFunction;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Backs up one shard over one PSYNC connection. The connection fills a spool (disk buffer), from which the recorder writes a <em>run</em>:
+ * a snapshot followed by increments (AOF files). Each full resynchronization begins a new {@link Generation} in the spool, which becomes a
+ * new run. The recorder has its own thread, and retries after every failure.
+ */
+final class ShardRecorder {
+
+    private static final Duration COMMIT_INTERVAL = Duration.ofMillis(500);
+    private static final long POLL_MILLIS = 50;
+    private static final Duration RETRY_DELAY = Duration.ofSeconds(2);
+    private static final Duration MAX_SNAPSHOT_BACKOFF = Duration.ofMinutes(10);
+    private static final Duration MAX_BACKOFF_DURING_MIGRATION = Duration.ofMinutes(1);
+    /** Practically no size limit but the disk's, with files of 4 MiB. */
+    private static final SpoolLimits SPOOL_LIMITS = new SpoolLimits(1L << 50, 4 << 20);
+
+    /**
+     * What all recorders of a backup share.
+     *
+     * @param archive the locked backup folder
+     * @param snapshotInterval the age at which a new snapshot is due
+     * @param incidents is notified of flushes, and saves a restore point before each
+     * @param commandResolver finds the standard names of commands renamed with {@code rename-command}
+     * @param events receives a line for each new run
+     * @param warnings receives a line for each failure
+     */
+    record Context(
+            BackupArchive archive,
+            Duration snapshotInterval,
+            Clock clock,
+            IncidentTracker incidents,
+            RenamedCommandResolver commandResolver,
+            Consumer<String> events,
+            Consumer<String> warnings) {}
+
+    private final Context context;
+    private final int shard;
+    private final String shardName;
+    private final BiFunction<Spool, SourceListener, PsyncSource> sourceFactory;
+    private final BooleanSupplier hasSlots;
+    private final PrimaryPoller poller;
+    private final Thread thread = new Thread(this::runLoop, "lockstep-recorder");
+    private volatile @Nullable Path runFolder;
+    private volatile boolean resuming;
+    private volatile boolean stopped;
+    private volatile boolean snapshotDue;
+    private volatile boolean streaming;
+    private volatile boolean hasUnknownCommand;
+    private volatile boolean hasUnreadableData;
+    private final AtomicBoolean rotationRequested = new AtomicBoolean();
+    /** The replication offset of the last snapshot that this recorder took; -1 if it has taken none. */
+    private volatile long snapshotOffset = -1;
+    /** The replication offset up to which the run is on disk; -1 until this recorder has written to it. */
+    private volatile long endOffset = -1;
+    /** False while the thread writes an increment, which an interrupt would close. Guarded by this. */
+    private boolean interruptible = true;
+
+    /** The retry delay when the next attempt needs a snapshot. It doubles with each snapshot, and is reset after a minute of streaming. */
+    private Duration snapshotBackoff = RETRY_DELAY;
+
+    /**
+     * @param runFolder the run to resume; null to start with a snapshot
+     * @param poller closed when the recorder ends
+     */
+    ShardRecorder(
+            Context context,
+            int shard,
+            String shardName,
+            @Nullable Path runFolder,
+            BiFunction<Spool, SourceListener, PsyncSource> sourceFactory,
+            PrimaryPoller poller,
+            BooleanSupplier hasSlots) {
+        this.context = context;
+        this.shard = shard;
+        this.shardName = shardName;
+        this.runFolder = runFolder;
+        this.resuming = runFolder != null;
+        this.sourceFactory = sourceFactory;
+        this.poller = poller;
+        this.hasSlots = hasSlots;
+        thread.setDaemon(true);
+    }
+
+    ShardRecorder start() {
+        thread.start();
+        return this;
+    }
+
+    /** The run being written; null until the first snapshot is complete. */
+    @Nullable
+    Path runFolder() {
+        return runFolder;
+    }
+
+    /** Whether a new run should be started. False while connecting, since the source may send a new snapshot anyway. */
+    boolean isSnapshotDue() {
+        return snapshotDue && streaming;
+    }
+
+    /** Whether its run has a command that no other server may know. */
+    boolean hasUnknownCommand() {
+        return hasUnknownCommand;
+    }
+
+    /** Whether it has ever received data that a restore could not read. */
+    boolean hasUnreadableData() {
+        return hasUnreadableData;
+    }
+
+    /** Makes the recorder close its current increment within a second. */
+    void requestRotation() {
+        rotationRequested.set(true);
+    }
+
+    /** Whether this recorder has written to its run, and no new snapshot is due. */
+    boolean hasCurrentSnapshot() {
+        return endOffset >= 0 && !snapshotDue;
+    }
+
+    /** Whether this recorder is still reopening an existing run, which replaces that run's index file. */
+    boolean isResuming() {
+        return resuming;
+    }
+
+    /** Whether an error has ended its thread. */
+    boolean hasDied() {
+        return !stopped && !thread.isAlive();
+    }
+
+    /**
+     * Whether this recorder can be stopped in favour of its successor, which starts the shard's next run. The successor must have its
+     * snapshot. To avoid a gap, this recorder must also have reached that snapshot's offset, with three exceptions: this recorder has no
+     * run, the successor is over 1 GiB past its snapshot, or the successor's next snapshot is already due.
+     */
+    boolean isReplacedBy(ShardRecorder successor) {
+        return successor.runFolder != null
+                && (endOffset >= successor.snapshotOffset
+                        || successor.endOffset - successor.snapshotOffset > 1L << 30
+                        || runFolder == null
+                        || successor.snapshotDue);
+    }
+
+    private void runLoop() {
+        try (poller) {
+            while (!stopped) {
+                long freeBytesBefore = freeBytes();
+                try {
+                    connectAndRecord();
+                } catch (OutOfMemoryError e) {
+                    // The same command would be sent again. A snapshot skips past it, and its values need not fit into
+                    // the heap.
+                    runFolder = null;
+                    resuming = false;
+                    warn("is taking a new snapshot, because a command does not fit in the heap. Increase the Java heap"
+                            + " with -Xmx");
+                    Thread.sleep(snapshotBackoff.toMillis());
+                } catch (UnreadableDataException e) {
+                    // The same bytes would be sent again.
+                    runFolder = null;
+                    resuming = false;
+                    hasUnreadableData = true;
+                    warn("needs a new snapshot. " + e.getMessage());
+                    Thread.sleep(snapshotBackoff.toMillis());
+                } catch (IOException | RetryLaterException | RuntimeException e) {
+                    resuming = false; // on a full disk it can resume only after old runs are deleted
+                    if (!stopped) {
+                        warn(describeProblem(e));
+                        long tooFewBytes = Math.min(freeBytesBefore, freeBytes());
+                        // Each snapshot costs the source a fork, so a disk that stays full must not ask for many.
+                        Thread.sleep((runFolder == null ? snapshotBackoff : RETRY_DELAY).toMillis());
+                        if (runFolder == null && String.valueOf(e.getMessage()).contains("No space left")) {
+                            awaitFreeSpaceAbove(tooFewBytes);
+                        }
+                    }
+                }
+            }
+        } catch (InterruptedException e) {
+            // it was stopped
+        }
+    }
+
+    /** Waits for at most the longest backoff, since the next snapshot may be smaller. */
+    private void awaitFreeSpaceAbove(long bytes) throws InterruptedException {
+        for (long left = MAX_SNAPSHOT_BACKOFF.minus(snapshotBackoff).dividedBy(RETRY_DELAY);
+                left > 0 && !stopped && freeBytes() <= bytes + (1 << 20);
+                left--) {
+            warn("has no space for a snapshot in " + context.archive.folder() + ". Free up space on that disk");
+            Thread.sleep(RETRY_DELAY.toMillis());
+        }
+    }
+
+    private long freeBytes() {
+        return Disk.freeBytes(context.archive.folder());
+    }
+
+    private void warn(String problem) {
+        context.warnings.accept("The backup of shard " + shardName + " " + problem);
+    }
+
+    private void connectAndRecord() throws IOException, RetryLaterException, InterruptedException {
+        Path folder = context.archive.createSpoolFolder();
+        SourceListener listener = new SourceListener() {
+            @Override
+            public void onRefused(Message reason) {
+                if (hasSlots.getAsBoolean()) { // otherwise its node may just have joined another shard
+                    warn("is not receiving data: " + reason);
+                }
+            }
+
+            @Override
+            public void onFullCopyStarted(
+                    Generation generation, @Nullable Generation former, NodeAddress node, String reason) {
+                if (former != null && !former.replicationId().equals(generation.replicationId())) {
+                    warn("is taking a new snapshot, because the replication ID of " + node
+                            + " has changed. This is normal after a restart or a failover, or when repl-backlog-ttl"
+                            + " has expired. If none of these applies, check that the address still points to the same"
+                            + " server");
+                }
+            }
+
+            @Override
+            public void onPaused(Message reason) {
+                onRefused(reason);
+            }
+        };
+        try (Spool spool = Spool.open(folder, SPOOL_LIMITS);
+                PsyncSource source = sourceFactory.apply(spool, listener)) {
+            Path runToResume = runFolder;
+            if (runToResume == null) {
+                source.start();
+            } else {
+                try (RunWriter writer = RunWriter.resume(runToResume, context.archive.sessionId())) {
+                    resuming = false;
+                    Generation generation = spool.beginStream(writer.endPosition());
+                    source.start();
+                    if (endOffset < 0) { // an earlier process wrote this run; the spool buffers during the check
+                        requireIntact(writer);
+                    }
+                    recordStream(writer, generation, spool, source);
+                }
+            }
+            while (!stopped) {
+                Generation generation = awaitSnapshot(spool, source);
+                try (RunWriter writer = createRun(generation)) {
+                    recordStream(writer, generation, spool, source);
+                }
+            }
+        } finally {
+            Spool.remove(folder);
+        }
+    }
+
+    private void requireIntact(RunWriter writer) throws IOException {
+        Path damaged = writer.findDamagedFile().orElse(null);
+        if (damaged != null && !stopped) { // an interrupt also fails the read
+            writer.finish(context.clock.instant());
+            runFolder = null;
+            throw new DamagedRunException(damaged + " is damaged");
+        }
+    }
+
+    private Generation awaitSnapshot(Spool spool, PsyncSource source) throws RetryLaterException, InterruptedException {
+        runFolder = null;
+        snapshotDue = false;
+        hasUnknownCommand = false;
+        snapshotBackoff = Collections.min(List.of(snapshotBackoff.multipliedBy(2), MAX_SNAPSHOT_BACKOFF));
+        while (true) {
+            throwIfStopped(source);
+            Generation generation = spool.current();
+            if (generation != null && generation.snapshot() != null) {
+                return generation;
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+    }
+
+    private static void throwIfStopped(PsyncSource source) throws RetryLaterException {
+        if (source.state() instanceof SourceState.Stopped stop) {
+            throw new RetryLaterException(stop.reason());
+        }
+    }
+
+    private RunWriter createRun(Generation generation) throws IOException, InterruptedException {
+        SnapshotBytes snapshot = Objects.requireNonNull(generation.snapshot());
+        StreamStart origin = generation.origin();
+        Path folder = context.archive.newRunPath(shard, context.clock.instant());
+        RunWriter writer = RunWriter.create(
+                folder,
+                context.archive.sessionId(),
+                snapshot,
+                new StreamStart(
+                        origin.replicationId(),
+                        origin.offset(),
+                        RdbSplitter.factsOf(snapshot).streamDatabase()),
+                context.clock.instant());
+        snapshotOffset = origin.offset();
+        endOffset = snapshotOffset;
+        runFolder = folder;
+        context.events.accept("Saved a new snapshot in " + folder);
+        return writer;
+    }
+
+    /**
+     * Appends the generation's stream to the run, and frees the spool's data once it is in the run. Returns when the recorder is stopped,
+     * or the source has begun a new snapshot.
+     */
+    private void recordStream(RunWriter writer, Generation generation, Spool spool, PsyncSource source)
+            throws IOException, RetryLaterException, InterruptedException {
+        setInterruptible(false);
+        try {
+            StreamStart from = writer.endPosition();
+            SnapshotBytes snapshot = generation.snapshot();
+            OpenImports imports = new OpenImports(
+                    snapshot == null ? List.of() : RdbSplitter.factsOf(snapshot).slotImports(), from.database());
+            generation.releaseSnapshot();
+            CommandStream stream =
+                    new CommandStream(generation.stream(), from.offset(), from.database(), Long.MAX_VALUE);
+            Instant startedAt = context.clock.instant();
+            for (boolean more = true; more && !stopped; ) {
+                boolean hasNewerGeneration = spool.current() != generation;
+                // Continue until a newer generation exists and this one is fully read.
+                more = !appendUntilCommitDue(stream, writer, generation, imports) || !hasNewerGeneration;
+                Instant now = context.clock.instant();
+                writer.commit(now, rotationRequested.getAndSet(false));
+                streaming = source.state() instanceof SourceState.Streaming state && state.generation() == generation;
+                snapshotDue = writer.isSnapshotDue(context.snapshotInterval, now);
+                endOffset = writer.endPosition().offset();
+                snapshotBackoff = now.isAfter(startedAt.plusSeconds(60)) ? RETRY_DELAY : snapshotBackoff;
+                generation.release(endOffset);
+                poller.timeline().release(endOffset);
+                throwIfStopped(source);
+            }
+            writer.finish(context.clock.instant());
+            if (!stopped) { // else the source still writes to it
+                generation.discard("its run has ended");
+            }
+        } catch (SlotsMovedException | StreamStopsException e) {
+            // The stream cannot be followed past this point. Clearing runFolder makes the next attempt take a
+            // snapshot.
+            writer.finish(context.clock.instant());
+            runFolder = null;
+            snapshotBackoff = Collections.min(List.of(snapshotBackoff, MAX_BACKOFF_DURING_MIGRATION));
+            throw e;
+        } finally {
+            setInterruptible(true);
+        }
+    }
+
+    /** Appends commands and transactions (units) for one commit interval. Returns whether all data received so far has been read. */
+    private boolean appendUntilCommitDue(
+            CommandStream stream, RunWriter writer, Generation generation, OpenImports imports)
+            throws IOException, InterruptedException {
+        long startMillis = context.clock.millis();
+        boolean atEnd = false;
+        while (!stopped && Math.abs(context.clock.millis() - startMillis) < COMMIT_INTERVAL.toMillis()) {
+            ReplicationUnit next = stream.next(TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
+            atEnd = next == null;
+            if (next != null) {
+                imports.checkDatabase(next);
+                ReplicationUnit unit = inspect(next, writer, imports);
+                writer.setReplicationId(generation.replicationIdAt(unit.endOffset()));
+                writer.append(unit, i -> storedForm(unit, i, generation));
+            }
+        }
+        String replicationId = generation.replicationId(); // a new primary may have written nothing yet
+        if (generation.endOffset() == writer.endPosition().offset()) {
+            writer.setReplicationId(replicationId);
+        }
+        return atEnd;
+    }
+
+    /** Reports the unit's flushes and slot imports, and returns it with renamed commands under their standard names. */
+    private ReplicationUnit inspect(ReplicationUnit next, RunWriter writer, OpenImports imports)
+            throws InterruptedException {
+        ReplicationUnit unit = next;
+        for (int i = 0; i < unit.commandCount(); i++) {
+            ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
+            if (command == null) {
+                RespCommand original = unit.command(i);
+                RespCommand resolved = context.commandResolver.resolve(original, this::onUnknownCommand);
+                if (!resolved.name().equals(original.name())) {
+                    writer.recordRenamedCommand(original.text(0));
+                    unit = unit.withCommand(i, resolved);
+                    command = ReplicatedCommand.of(resolved);
+                }
+            }
+            SlotMigrationEvent event = SlotMigrationEvent.of(unit.command(i));
+            if (event != null) {
+                imports.apply(event);
+            }
+
+            // A restore into the source deletes its temporary (staging) keys with UNLINK. That must not be mistaken
+            // for a key loss.
+            if (command == ReplicatedCommand.UNLINK
+                    && Staging.kindOf(unit.command(i).bytes(1)) != null) {
+                context.incidents.onStagingKeyDeleted(executedAt(unit));
+            } else if (command == ReplicatedCommand.FLUSHALL || command == ReplicatedCommand.FLUSHDB) {
+                StreamStart before = writer.endPosition();
+                context.incidents.onFlush(new IncidentTracker.Flush(
+                        shard,
+                        Objects.requireNonNull(runFolder),
+                        new Position(before.replicationId(), before.offset()),
+                        command.commandName(),
+                        unit.database(i),
+                        executedAt(unit),
+                        Instant.ofEpochMilli(context.clock.millis())));
+            }
+        }
+        return unit;
+    }
+
+    /** When the primary ran the unit, which may be long before it arrived. */
+    private Instant executedAt(ReplicationUnit unit) {
+        return Instant.ofEpochMilli(context.clock.millis() - poller.timeline().lagMillis(unit.endOffset() - 1));
+    }
+
+    private void onUnknownCommand() {
+        hasUnknownCommand = true;
+        warn("is taking a new snapshot, because the source replicated an unknown command, which may have been"
+                + " renamed. Restore points recorded in the meantime can be restored only to a server with the"
+                + " same rename-command settings. To avoid this, grant the source user +command|info");
+    }
+
+    /**
+     * Returns the command to store; null if it changes no data. A relative expiry time is made absolute, based on when the primary ran
+     * it, so that any server can load the command later.
+     */
+    private @Nullable RespCommand storedForm(ReplicationUnit unit, int index, Generation generation) {
+        RespCommand args = unit.command(index);
+        ReplicatedCommand command = ReplicatedCommand.of(args);
+        if (command == null) {
+            return args;
+        }
+        return switch (command) {
+            case PUBLISH, SPUBLISH, PING, REPLCONF, OPINFO, CLUSTER_SETSLOT, CLUSTER_SYNCSLOTS -> null;
+            default ->
+                CanonicalForm.hasRelativeExpiry(command, args)
+                        ? CanonicalForm.of(
+                                command,
+                                args,
+                                unit.database(index),
+                                poller.timeline()
+                                        .partAt(unit.endOffset(), generation.arrivals())
+                                        .arrivalMillis()
+                                        .orElse(context.clock.millis()))
+                        : args;
+        };
+    }
+
+    private synchronized void setInterruptible(boolean enabled) throws InterruptedException {
+        interruptible = enabled;
+        if (!enabled && Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+    }
+
+    /** Gives up a snapshot that is arriving, and closes the last increment. */
+    synchronized void stop() {
+        stopped = true;
+        if (interruptible) {
+            thread.interrupt();
+        }
+    }
+
+    void join() throws InterruptedException {
+        thread.join();
+    }
+
+    private static String describeProblem(Exception failure) {
+        String text = FileText.describeWithPath(failure);
+        if (failure instanceof DamagedRunException) {
+            return "is taking a new snapshot, because " + text;
+        }
+        return failure instanceof IOException && !(failure instanceof SnapshotAbandonedException)
+                ? "cannot be written: " + text
+                : "is stalled: " + text;
+    }
+
+    /** A file of the run fails its checksum, so the run cannot be continued. */
+    private static final class DamagedRunException extends IOException {
+        private static final long serialVersionUID = 1;
+
+        DamagedRunException(String message) {
+            super(message);
+        }
+    }
+}

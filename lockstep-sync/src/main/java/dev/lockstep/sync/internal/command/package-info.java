@@ -1,8 +1,0 @@
-/**
- * Parses a replication stream into commands and transactions, and decides how each is applied to the slots of a target. Independent of
- * connections and files.
- */
-@NullMarked
-package dev.lockstep.sync.internal.command;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,164 @@
+package dev.lockstep.sync.internal.copy.copier;
+
+import static dev.lockstep.format.internal.command.Resp.ascii;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.key.Staging;
+import dev.lockstep.format.internal.rdb.PayloadContent;
+import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.ExpiryGrace;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Function;
+
+/** Counts the target's keys that a primary of the source lacks, or has with another value. Confined to one thread. */
+final class KeyComparison {
+
+    /** Larger values are not compared, since reading them would block the servers. */
+    private static final long MAX_VALUE_BYTES = 8 << 20;
+
+    /** The size that is assumed if a server refuses MEMORY USAGE. */
+    private static final long UNKNOWN_SIZE_BYTES = 64 << 10;
+
+    /** Allows for the clocks of the two sides. */
+    private static final long EXPIRY_MARGIN_MILLIS = 2_000;
+
+    private final ServerConnection source;
+    private final ExpiryQuery sourceExpiry;
+    private final CopyContext context;
+
+    private long total;
+    private long missing;
+    private long changed;
+
+    KeyComparison(ServerConnection source, ExpiryQuery sourceExpiry, CopyContext context) {
+        this.source = source;
+        this.sourceExpiry = sourceExpiry;
+        this.context = context;
+    }
+
+    long total() {
+        return total;
+    }
+
+    long missing() {
+        return missing;
+    }
+
+    long changed() {
+        return changed;
+    }
+
+    /** Compares keys of the database that the target's connection has selected. */
+    void add(ServerConnection target, int database, List<byte[]> names, boolean comparesValues)
+            throws RetryLaterException, InterruptedException {
+        List<DatabaseKey> keys = names.stream()
+                .filter(name -> Staging.kindOf(name) == null) // a restore into the source renames these
+                .map(name -> DatabaseKey.of(database, name))
+                .toList();
+        context.throttle().keys().acquire(keys.size());
+        total += keys.size();
+        Set<DatabaseKey> absent = new HashSet<>(keys);
+        for (int sourceDatabase : context.selection().sourceDatabases(database)) {
+            List<Reply> expiries = source.callInDatabase(
+                    sourceDatabase,
+                    keys.stream()
+                            .map(key -> sourceExpiry.commandFor(sourceName(key)))
+                            .toList(),
+                    error -> error.code().isRedirect());
+            List<DatabaseKey> present = new ArrayList<>();
+            for (int i = 0; i < keys.size(); i++) {
+                // A redirect means that the key's slot is moving to another shard.
+                if (expiries.get(i).number(-1) != ExpiryQuery.NO_SUCH_KEY && absent.remove(keys.get(i))) {
+                    present.add(keys.get(i));
+                }
+            }
+            if (comparesValues) {
+                compareValues(target, sourceDatabase, present);
+            }
+        }
+        countUnexpired(target, absent);
+    }
+
+    private byte[] sourceName(DatabaseKey key) {
+        return context.selection().toSourceKeys(key).get(0).bytes();
+    }
+
+    private void countUnexpired(ServerConnection target, Set<DatabaseKey> absent)
+            throws RetryLaterException, InterruptedException {
+        List<ExpiryQuery.PendingExpiry> expiries = absent.stream()
+                .map(key -> target.expiryQuery().send(target, key.bytes()))
+                .toList();
+        long dueMillis = context.wallClockMillis().getAsLong() + EXPIRY_MARGIN_MILLIS;
+        for (ExpiryQuery.PendingExpiry expiry : expiries) {
+            long millis = expiry.awaitMillis();
+            long trueMillis = ExpiryGrace.hasGrace(millis) ? ExpiryGrace.withoutGrace(millis) : millis;
+            missing += millis == -1 || trueMillis > dueMillis ? 1 : 0;
+        }
+    }
+
+    private void compareValues(ServerConnection target, int sourceDatabase, List<DatabaseKey> keys)
+            throws RetryLaterException, InterruptedException {
+        List<Reply> sourceSizes = askSource(sourceDatabase, keys, KeyComparison::memoryUsage);
+        List<Reply> targetSizes = askTarget(target, keys, KeyComparison::memoryUsage);
+        List<DatabaseKey> batch = new ArrayList<>();
+        long batchBytes = 0;
+        for (int i = 0; i < keys.size(); i++) {
+            long bytes = Math.max(
+                    sourceSizes.get(i).number(UNKNOWN_SIZE_BYTES),
+                    targetSizes.get(i).number(UNKNOWN_SIZE_BYTES));
+            if (bytes <= MAX_VALUE_BYTES) {
+                batch.add(keys.get(i));
+                batchBytes += bytes;
+            }
+            if (batchBytes >= MAX_VALUE_BYTES / 4 || i == keys.size() - 1) {
+                compareBatch(target, sourceDatabase, batch);
+                batch.clear();
+                batchBytes = 0;
+            }
+        }
+    }
+
+    private void compareBatch(ServerConnection target, int sourceDatabase, List<DatabaseKey> keys)
+            throws RetryLaterException, InterruptedException {
+        List<Reply> sourceValues = askSource(sourceDatabase, keys, KeyComparison::dump);
+        List<Reply> targetValues = askTarget(target, keys, KeyComparison::dump);
+        for (int i = 0; i < keys.size(); i++) {
+            byte[] atSource = sourceValues.get(i).bytes();
+            byte[] atTarget = targetValues.get(i).bytes();
+            changed += atSource != null && atTarget != null && PayloadContent.differs(atSource, atTarget) ? 1 : 0;
+        }
+    }
+
+    private List<Reply> askSource(int database, List<DatabaseKey> keys, Function<byte[], RespCommand> command)
+            throws RetryLaterException, InterruptedException {
+        return source.callInDatabase(
+                database,
+                keys.stream().map(key -> command.apply(sourceName(key))).toList(),
+                error -> true);
+    }
+
+    private static List<Reply> askTarget(
+            ServerConnection target, List<DatabaseKey> keys, Function<byte[], RespCommand> command)
+            throws RetryLaterException, InterruptedException {
+        return keys.isEmpty()
+                ? List.of()
+                : target.callAll(
+                        keys.stream().map(key -> command.apply(key.bytes())).toList());
+    }
+
+    private static RespCommand memoryUsage(byte[] key) {
+        return RespCommand.of(ascii("MEMORY"), ascii("USAGE"), key);
+    }
+
+    private static RespCommand dump(byte[] key) {
+        return RespCommand.of(ascii("DUMP"), key);
+    }
+}

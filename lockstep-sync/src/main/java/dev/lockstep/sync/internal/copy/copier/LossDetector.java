@@ -1,0 +1,193 @@
+package dev.lockstep.sync.internal.copy.copier;
+
+import dev.lockstep.format.internal.failure.ErrorReplyException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.failure.SourceLostDataException;
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.internal.copy.copier.SourceHistory.Relation;
+import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyMetadata;
+import dev.lockstep.sync.internal.transfer.state.ShardRecord;
+import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
+import dev.lockstep.sync.internal.transfer.state.TargetStore;
+import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.ServerVersion;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.BitSet;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Finds out whether a source shard has come back without writes that the target has, before a full copy would remove them there. Confined
+ * to one thread.
+ *
+ * <p>The replication history decides where it can. Otherwise the data is compared, and the source has lost writes if more keys differ than
+ * it has changed since it started. A failover may cost the last writes, so after one the copy stops only if most keys are gone.
+ */
+public final class LossDetector {
+
+    private static final Logger LOG = LoggerFactory.getLogger(LossDetector.class);
+
+    private final CopyContext context;
+    private final TargetNodes target;
+    private final TargetStore store;
+    private final SourceLossGuard guard;
+
+    public LossDetector(CopyContext context, TargetNodes target, SourceLossGuard guard) {
+        this.context = context;
+        this.target = target;
+        this.store = new TargetStore(target);
+        this.guard = guard;
+    }
+
+    /**
+     * @param slots the slots that the copy takes from this primary
+     * @throws SourceLostDataException if the source has lost writes, which is also recorded in the target
+     */
+    public void check(ServerConnection primary, BitSet slots) throws RetryLaterException, InterruptedException {
+        if (guard.isLossAccepted()) {
+            guard.clearLoss();
+            return;
+        }
+        String loss = findLoss(primary, slots);
+        if (loss != null) {
+            throw guard.recordLoss(primary.node(), loss);
+        }
+    }
+
+    /** Describes the loss and the ways out; null if there is none, or the user accepts it. It only reads. */
+    public @Nullable String findLoss(ServerConnection primary, BitSet slots)
+            throws RetryLaterException, InterruptedException {
+        String evidence = guard.isLossAccepted() ? null : findEvidence(primary, slots);
+        return evidence == null
+                ? null
+                : "The source " + primary + " has lost writes that the target has: " + evidence
+                        + ". Sync has stopped, and the target is unchanged. To keep those writes, promote the target with"
+                        + " lockstep cut-over --source-lost, or back it up. To discard them, restart sync with "
+                        + guard.acceptOption();
+    }
+
+    /** Describes the keys of the target that the primary lacks, if those are most of its slots' keys; otherwise null. It only reads. */
+    public @Nullable String findMostKeysMissing(ServerConnection primary, BitSet slots)
+            throws RetryLaterException, InterruptedException {
+        return compare(primary, primary.facts().version(), slots, false);
+    }
+
+    private @Nullable String findEvidence(ServerConnection primary, BitSet slots)
+            throws RetryLaterException, InterruptedException {
+        List<ShardRecord> records = store.readCopyRecord().shards().stream()
+                .filter(record -> record.isKeywise() || slots.intersects(SlotRange.toSet(record.slots())))
+                .toList();
+        boolean wasLive = guard.wasLive()
+                || records.stream()
+                        .anyMatch(record ->
+                                record.phase() == ShardRecord.Phase.LIVE || record.phase() == ShardRecord.Phase.BEHIND);
+        if (records.isEmpty() && !wasLive && !guard.hasRecordedLoss()) {
+            return null;
+        }
+        InfoText info = primary.call("INFO").info();
+        SourceHistory history = SourceHistory.of(info);
+        Relation relation = relate(history, records);
+        if (relation == Relation.CONTINUOUS) {
+            return null;
+        }
+        if (relation == Relation.ROLLED_BACK) {
+            return "it has restarted from an older snapshot, or without one";
+        }
+        if (guard.hasRecordedLoss()) {
+            return "an earlier run found that, and no server with those writes has taken over";
+        }
+        // Until the first full copy is done, the target may hold the keys that the user wants replaced.
+        boolean isRecognised = !history.process().runId().isEmpty();
+        if (!wasLive && (context.options().existing != Existing.FAIL || !isRecognised)) {
+            return null;
+        }
+        LOG.info("Source node {} has a new history; checking that it has the target's data", primary);
+        try {
+            return compare(
+                    primary, ServerVersion.of(info), slots, wasLive && isRecognised && relation == Relation.UNKNOWN);
+        } catch (ErrorReplyException e) {
+            return "it has a new history, and its keys cannot be compared (" + e.error() + ")";
+        }
+    }
+
+    private Relation relate(SourceHistory history, List<ShardRecord> records)
+            throws RetryLaterException, InterruptedException {
+        // A running server gets a new replication ID after repl-backlog-ttl without a replica. Without a record, slots
+        // may have come from a shard that is gone. With the backlog, a server also forgets that it was a replica.
+        if (!records.isEmpty()
+                && !guard.hasRecordedLoss()
+                && guard.primariesWhenLive().stream().anyMatch(history.process()::isContinuationOf)) {
+            return Relation.CONTINUOUS;
+        }
+        for (ShardRecord record : records) {
+            if (history.knows(record)) {
+                return history.relationTo(record, lastWriteOffset(record));
+            }
+        }
+        for (ShardRecord record : records) {
+            Instant synced = new CopyMetadata(store, record.shardNumber()).readSyncedTime();
+            if (synced != null
+                    && history.hasDroppedHistoryWithin(
+                            Duration.ofMillis(context.wallClockMillis().getAsLong() - synced.toEpochMilli()))
+                    && lastWriteOffset(record) >= 0) {
+                return Relation.ROLLED_BACK;
+            }
+        }
+        return Relation.UNKNOWN;
+    }
+
+    /** -1 if the target has taken no write from the stream. */
+    private long lastWriteOffset(ShardRecord record) throws RetryLaterException, InterruptedException {
+        return record.isKeywise()
+                ? -1
+                : store.readCheckpoints(record).values().stream()
+                        .max(Long::compare)
+                        .orElse(-1L);
+    }
+
+    /** @param isStrict whether the source's own changes must explain every difference */
+    private @Nullable String compare(ServerConnection primary, ServerVersion version, BitSet slots, boolean isStrict)
+            throws RetryLaterException, InterruptedException {
+        KeyComparison keys = new KeyComparison(primary, ExpiryQuery.of(version), context);
+        ChangeCounts counts = isStrict ? ChangeCounts.read(primary) : ChangeCounts.UNLIMITED;
+        // Reading the values is pointless once the source's changes could explain all of them.
+        boolean comparesValues = counts.changes() < target.keyCount();
+        TargetKeyScan scan = TargetKeyScan.of(
+                target,
+                slots,
+                context.selection(),
+                (node, database, names) -> keys.add(node.connection(), database, names, comparesValues));
+        for (boolean hasMore = true; hasMore; ) {
+            hasMore = scan.scanNextPage();
+            if (!explains(counts, keys)) {
+                counts = ChangeCounts.read(primary); // applications write meanwhile
+                if (!explains(counts, keys)) {
+                    return describe(keys) + ", which is more than it has changed since it started (if it was written to"
+                            + " while sync was away, it may have lost nothing)";
+                }
+            }
+        }
+        return 2 * keys.missing() > keys.total() ? describe(keys) : null;
+    }
+
+    private static boolean explains(ChangeCounts counts, KeyComparison keys) {
+        return keys.missing() <= counts.removals() && keys.missing() + keys.changed() <= counts.changes();
+    }
+
+    private static String describe(KeyComparison keys) {
+        return String.format(Locale.ROOT, "of %,d keys checked, it lacks %,d", keys.total(), keys.missing())
+                + (keys.changed() == 0
+                        ? ""
+                        : String.format(Locale.ROOT, " and has another value for %,d", keys.changed()));
+    }
+}

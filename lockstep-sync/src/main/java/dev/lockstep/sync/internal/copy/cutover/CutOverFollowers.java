@@ -1,0 +1,249 @@
+package dev.lockstep.sync.internal.copy.cutover;
+
+import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copy.cutover.SourcePause.PrimaryPosition;
+import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.verify.VerifyResult;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The leader's handle on the other processes (members) of a shared copy during a cut-over, the final switch from source to target. It sends
+ * them instructions, and waits for their acknowledgements. Member 0 is the leader; a single process has no followers. Confined to one
+ * thread.
+ *
+ * <p>Instructions are numbered. Number 0 tells a follower to compare its slots of source and target while writes continue; it is
+ * <em>ready</em> once it has acknowledged that. Later instructions come after writes have stopped.
+ */
+public final class CutOverFollowers implements AutoCloseable {
+    /* The leader sends each follower a CutOverRequest, like the one that it got from the operator. Requests and statuses expire unless
+     * renewed, so each side notices if the other dies. */
+
+    static final Duration REFRESH_INTERVAL = Duration.ofMillis(100);
+    private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
+
+    private final CopyContext context;
+    private final Consumer<String> progress;
+    private final List<Follower> followers = new ArrayList<>();
+    private MemberInstruction instruction = MemberInstruction.INITIAL;
+    private boolean pausesSource;
+
+    /** @param progress receives the lines of all members, on several threads */
+    public CutOverFollowers(CopyContext context, Consumer<String> progress) {
+        this.context = context;
+        this.progress = progress;
+    }
+
+    /** @param options {@code mayPause} must be true only if the source will really be paused */
+    void sendRequests(CutOverRequest.Options options) {
+        pausesSource = options.mayPause();
+        int count = context.options().member.count();
+        for (int index = 1; index < count; index++) {
+            Follower follower = new Follower(new Member(index, count), options);
+            followers.add(follower);
+            follower.thread.start();
+        }
+    }
+
+    void instruct(MemberInstruction.Kind kind, List<PrimaryPosition> positions) {
+        broadcast(new MemberInstruction(instruction.sequence() + 1, kind, positions, null));
+    }
+
+    void announceDone(CutOver result) {
+        broadcast(new MemberInstruction(instruction.sequence() + 1, MemberInstruction.Kind.DONE, List.of(), result));
+    }
+
+    private void broadcast(MemberInstruction next) {
+        instruction = next;
+        followers.forEach(follower -> follower.sender.setInstruction(next));
+    }
+
+    /** @throws SyncException if a member is missing, or has failed */
+    void throwIfFailed() {
+        for (Follower follower : followers) {
+            String reason = follower.failure;
+            if (reason != null) {
+                throw abortedBy(follower, reason);
+            }
+        }
+    }
+
+    /** @throws SyncException if a member has failed, is unresponsive, or has restarted its comparison */
+    void requireActive() {
+        throwIfFailed();
+        followers.forEach(Follower::requireActive);
+    }
+
+    private static SyncException abortedBy(Follower follower, String reason) {
+        return new SyncException(
+                "The cut-over was cancelled because of sync process " + follower.member + ". " + reason);
+    }
+
+    /**
+     * Waits until all followers are ready, running {@code refresh} periodically. Returns false if a follower has already found a difference
+     * between source and target.
+     */
+    boolean awaitReady(WriterStopWaiter.PeriodicTask refresh) throws InterruptedException {
+        await(0, REFRESH_INTERVAL, () -> {
+            refresh.run();
+            return followers.stream().noneMatch(Follower::foundEarlyDifference);
+        });
+        return followers.stream().noneMatch(Follower::foundEarlyDifference);
+    }
+
+    /**
+     * Waits until all followers have acknowledged the latest instruction, and returns whether they all found their slots equal. Runs the
+     * task meanwhile, and returns false as soon as the task does.
+     */
+    boolean awaitAcks(WriterStopWaiter.PeriodicTask task) throws InterruptedException {
+        return await(instruction.sequence(), Duration.ZERO, task)
+                && followers.stream().allMatch(Follower::mayBeEqual);
+    }
+
+    /**
+     * Waits until all followers have acknowledged an instruction, running the task periodically. Returns false as soon as the task does.
+     */
+    private boolean await(long sequence, Duration taskInterval, WriterStopWaiter.PeriodicTask task)
+            throws InterruptedException {
+        long nextTaskNanos = context.nowNanos();
+        long lastReportNanos = nextTaskNanos;
+        while (true) {
+            throwIfFailed();
+            List<Follower> pending = followers.stream()
+                    .filter(follower -> !follower.hasAcked(sequence))
+                    .toList();
+            if (pending.isEmpty()) {
+                return true;
+            }
+            if (pausesSource && sequence > 0) { // the source's clients are waiting
+                pending.forEach(Follower::requireActive);
+            }
+            if (context.nowNanos() - lastReportNanos > RunningCopy.REPORT_INTERVAL.toNanos()) {
+                lastReportNanos = context.nowNanos();
+                progress.accept("Waiting for sync process "
+                        + pending.stream()
+                                .map(follower -> follower.member.toString())
+                                .collect(Collectors.joining(", "))
+                        + " ...");
+            }
+            if (context.nowNanos() - nextTaskNanos >= 0) {
+                if (!task.run()) {
+                    return false;
+                }
+                nextTaskNanos = context.nowNanos() + taskInterval.toNanos();
+            }
+            Thread.sleep(1);
+        }
+    }
+
+    /** The comparison results of the followers that have one. */
+    List<VerifyResult> results() {
+        return followers.stream()
+                .map(follower -> follower.sender.latestAck())
+                .filter(Objects::nonNull)
+                .map(MemberInstruction.Ack::verification)
+                .filter(Objects::nonNull)
+                .toList();
+    }
+
+    /** Cancels the requests unless the cut-over is done, and waits for each member's final status. */
+    @Override
+    public void close() {
+        boolean interrupted = Thread.interrupted();
+        if (instruction.kind() != MemberInstruction.Kind.DONE) {
+            followers.forEach(follower -> follower.thread.interrupt());
+        }
+        long deadlineNanos = context.nowNanos() + CLOSE_TIMEOUT.toNanos();
+        for (Follower follower : followers) {
+            try {
+                follower.thread.join(Math.max(1, (deadlineNanos - context.nowNanos()) / 1_000_000));
+            } catch (InterruptedException e) {
+                interrupted = true;
+            }
+            follower.thread.interrupt();
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** One member, and the thread that renews its request. */
+    private final class Follower implements CutOverListener {
+
+        private final Member member;
+        /**
+         * Writes the request and the instructions to a key in the target, and reads the member's status from there. Its {@code latestAck()}
+         * is null while the member is not ready.
+         */
+        private final CutOverRequestSender sender;
+
+        private final Thread thread;
+        private volatile @Nullable String failure;
+
+        Follower(Member member, CutOverRequest.Options options) {
+            this.member = member;
+            this.sender =
+                    new CutOverRequestSender(context.target(), context.metadataKeys(), member, this, context::nowNanos);
+            this.thread = new Thread(() -> sendRequest(options), "lockstep-member-" + member.index());
+            thread.setDaemon(true);
+        }
+
+        private void sendRequest(CutOverRequest.Options options) {
+            try (sender) {
+                // newCopyId() only supplies an ID for the request. send() blocks until the member's cut-over has
+                // ended.
+                sender.send(Long.toHexString(context.newCopyId()), options);
+            } catch (InterruptedException e) {
+                failure = "Interrupted while waiting for that process to respond";
+            } catch (RuntimeException e) {
+                failure = String.valueOf(e.getMessage());
+            }
+        }
+
+        @Override
+        public void step(String line) {
+            if (!sender.isCancelled()) {
+                progress.accept("Sync process " + member + ": " + line);
+            }
+        }
+
+        boolean hasAcked(long sequence) {
+            MemberInstruction.Ack ack = sender.latestAck();
+            return ack != null && ack.sequence() >= sequence;
+        }
+
+        boolean mayBeEqual() {
+            MemberInstruction.Ack ack = sender.latestAck();
+            return ack != null && ack.mayBeEqual();
+        }
+
+        boolean foundEarlyDifference() {
+            MemberInstruction.Ack ack = sender.latestAck();
+            return ack != null && ack.sequence() == 0 && !ack.mayBeEqual();
+        }
+
+        void requireActive() {
+            if (sender.isUnresponsive()) {
+                throw abortedBy(
+                        this,
+                        "That sync process has crashed, is hung, or cannot reach the target. The source"
+                                + " accepts writes again; retry the cut-over when all sync processes are running");
+            }
+            if (sender.latestAck() == null) {
+                throw abortedBy(
+                        this,
+                        "That sync process had to restart its comparison of source and target. The source accepts writes"
+                                + " again; retry the cut-over");
+            }
+        }
+    }
+}

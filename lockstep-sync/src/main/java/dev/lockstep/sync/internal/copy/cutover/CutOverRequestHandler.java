@@ -1,0 +1,171 @@
+package dev.lockstep.sync.internal.copy.cutover;
+
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.CutOverListener;
+import dev.lockstep.sync.OrderedCutOver;
+import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
+import dev.lockstep.sync.internal.copy.preflight.CutOverChecks;
+import dev.lockstep.sync.internal.copy.promotion.DrainRequest;
+import dev.lockstep.sync.internal.copy.promotion.DrainStatus;
+import dev.lockstep.sync.internal.transfer.proof.IncrementalProof;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.MemberKeys;
+import dev.lockstep.sync.verify.VerifyResult;
+import dev.lockstep.topology.TopologyException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Executes a {@link CutOverRequest} on a running copy: stops the source's writes, verifies the target, and ends the copy. If several
+ * processes (members) share the copy, member 0 coordinates the cut-over, and the others follow its instructions.
+ *
+ * @param proofFactory creates the {@link Proof} (the check that source and target are equal), which passes its detailed result to the given
+ *     consumer
+ */
+public record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, Proof> proofFactory)
+        implements CutOverRequestReceiver.Handler {
+
+    @Override
+    public OrderedCutOver cutOver(
+            CutOverRequest.Options options,
+            CutOverListener listener,
+            CutOverCoordinator.Requester requester,
+            CutOverRequestReceiver.Leader leader)
+            throws InterruptedException {
+        CopyContext context = copy.context();
+        AtomicReference<@Nullable VerifyResult> localResult = new AtomicReference<>();
+        // An IncrementalProof can compare most keys while writes continue. Each process compares only the slots that
+        // it copies.
+        IncrementalProof incrementalProof = ((IncrementalProof) proofFactory.apply(localResult::set))
+                .inSlots(context.selection().slots());
+        // The cut-over compares keys before the pause only if it gets an IncrementalProof. The lambda hides that type,
+        // so that all keys are compared after writes have stopped.
+        Proof proof = options.comparesPaused()
+                ? () -> incrementalProof.verifyAll(listener::step, context::nowNanos)
+                : (Proof) incrementalProof;
+        CutOverFollowers followers = new CutOverFollowers(context, listener::step);
+        // The hand-over is the last step: it deletes the copy's state from the target, and records that a cut-over
+        // from this source took place.
+        TargetHandOver handOver = new TargetHandOver(copy.leaseKeeper(), context, sourceUri());
+        try {
+            CutOver outcome;
+            if (context.options().member.index() == 0) {
+                CutOverRequest.Options resolved = checkAndResolve(options, incrementalProof, listener);
+                outcome = copy.runCutOver(
+                        new CutOverCoordinator(
+                                copy, handOver, followers, resolved, stopModeOf(resolved), proof, listener, requester),
+                        handOver);
+            } else {
+                outcome = copy.runCutOver(
+                        new MemberCutOver(
+                                copy, handOver, stopModeOf(options), proof, listener::step, leader, localResult::get),
+                        handOver);
+            }
+            List<VerifyResult> results = new ArrayList<>(followers.results());
+            Optional.ofNullable(localResult.get()).ifPresent(result -> results.add(0, result));
+            return new OrderedCutOver(sourceUri(), outcome, merge(results));
+        } catch (TopologyException e) {
+            throw new SyncException(
+                    "Cannot compare source and target: " + e.getMessage()
+                            + ". The cut-over was aborted. The source accepts writes again",
+                    e);
+        }
+    }
+
+    private String sourceUri() {
+        return copy.source().deployment().toString();
+    }
+
+    /** Without a pause, the operator is asked to stop the writers. */
+    private static WriteStopMode stopModeOf(CutOverRequest.Options resolved) {
+        return resolved.mayPause() ? WriteStopMode.PAUSE : WriteStopMode.ASK;
+    }
+
+    /** Checks that the cut-over can succeed. In the returned options, {@code mayPause} is true only if writes will really be paused. */
+    private CutOverRequest.Options checkAndResolve(
+            CutOverRequest.Options options, IncrementalProof incrementalProof, CutOverListener listener)
+            throws InterruptedException {
+        CopyContext context = copy.context();
+        boolean pauses;
+        try {
+            CutOverChecks checks = new CutOverChecks(copy.source(), context.target(), context.options());
+            pauses = options.mayPause() && !context.options().writesStopped && checks.canPause();
+            checks.requirePossible(pauses, options.leavesSourceOpen());
+            checks.requireComparisonPermissions(incrementalProof.sourceLogin(), incrementalProof.targetLogin());
+        } catch (OperatorNeededException e) {
+            throw SyncException.from(e);
+        }
+        if (!pauses) {
+            listener.step("Writes on the source " + (options.mayPause() ? "cannot be paused" : "will not be paused")
+                    + ", so you must stop the writing clients yourself. Wait until this command asks you to stop"
+                    + " them.");
+        }
+        return new CutOverRequest.Options(
+                options.hold(), pauses, options.comparesPaused(), options.minQuietPeriod(), options.leavesSourceOpen());
+    }
+
+    /** Merges the comparison results of several members. */
+    static VerifyResult merge(List<VerifyResult> results) {
+        if (results.isEmpty()) {
+            throw new IllegalStateException("Internal error: the cut-over ended without a comparison result");
+        }
+        return new VerifyResult(
+                total(results, VerifyResult::keys),
+                total(results, VerifyResult::differing),
+                total(results, VerifyResult::unsettled),
+                concat(results, VerifyResult::differences),
+                concat(results, VerifyResult::unsettledKeys),
+                concat(results, VerifyResult::functions),
+                concat(results, VerifyResult::doubts),
+                results.stream()
+                        .map(VerifyResult::elapsed)
+                        .max(Comparator.naturalOrder())
+                        .orElse(Duration.ZERO));
+    }
+
+    private static long total(List<VerifyResult> results, ToLongFunction<VerifyResult> count) {
+        return results.stream().mapToLong(count).sum();
+    }
+
+    private static <T> List<T> concat(List<VerifyResult> results, Function<VerifyResult, List<T>> items) {
+        return results.stream().flatMap(result -> items.apply(result).stream()).toList();
+    }
+
+    @Override
+    public boolean answerPromotion(ServerConnection metadataNode) throws RetryLaterException, InterruptedException {
+        CopyContext context = copy.context();
+        DrainRequest request = DrainRequest.read(metadataNode, context.metadataKeys());
+        copy.copier().setSuspended(request == DrainRequest.DRAIN);
+        if (request == null) {
+            return false;
+        }
+        if (request == DrainRequest.DRAIN) {
+            copy.source().disconnectUnreachable();
+        }
+        new DrainStatus(
+                        DrainStatus.findReachedServer(copy.source().shards()),
+                        copy.source().detectionTime(),
+                        copy.copier().backlog(),
+                        CutOverProgress.describe(copy.progress()))
+                .write(metadataNode, new MemberKeys(context.metadataKeys(), context.options().member).drainStatusKey());
+        return true;
+    }
+
+    @Override
+    public void throwIfFailed() {
+        copy.throwIfFailed();
+    }
+}

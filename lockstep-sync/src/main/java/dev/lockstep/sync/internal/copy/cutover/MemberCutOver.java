@@ -1,0 +1,213 @@
+package dev.lockstep.sync.internal.copy.cutover;
+
+import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copy.cutover.CutOverDecision.Step;
+import dev.lockstep.sync.internal.copy.cutover.SourcePause.PrimaryPosition;
+import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.verify.VerifyResult;
+import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The follower's side of a cut-over (the final switch from source to target) in a copy shared by several processes (members). Confined to
+ * one thread.
+ *
+ * <p>It first runs an <em>early</em> comparison of its own slots while writes continue, and acknowledges sequence 0 to say that it is
+ * ready. Then it follows the leader's {@link MemberInstruction}s: on COMPARE it catches up and compares the remaining keys, and on STOP it
+ * stops copying. A copy failure or a failover invalidates the early comparison.
+ */
+final class MemberCutOver implements CutOverTask {
+
+    private static final long POLL_MILLIS = 2;
+
+    private final RunningCopy copy;
+    private final CopyContext context;
+    /**
+     * Compares this member's slots. {@code converge()} rechecks the changed keys until few are left, and {@code refresh()} keeps their
+     * number small.
+     */
+    private final CutOverComparison comparison;
+    /** Used here only to wait for the target's replicas, and to check that the target has lost no data. */
+    private final TargetHandOver handOver;
+    /** PAUSE if the leader blocks the source's writes with CLIENT PAUSE; otherwise the operator stops the writers. */
+    private final WriteStopMode stopMode;
+
+    private final Consumer<String> progress;
+    private final CutOverRequestReceiver.Leader leader;
+    private final Supplier<@Nullable VerifyResult> latestResult;
+
+    MemberCutOver(
+            RunningCopy copy,
+            TargetHandOver handOver,
+            WriteStopMode stopMode,
+            Proof proof,
+            Consumer<String> progress,
+            CutOverRequestReceiver.Leader leader,
+            Supplier<@Nullable VerifyResult> latestResult) {
+        this.copy = copy;
+        this.context = copy.context();
+        this.comparison = new CutOverComparison(copy, stopMode, proof, progress);
+        this.progress = progress;
+        this.handOver = handOver;
+        this.stopMode = stopMode;
+        this.leader = leader;
+        this.latestResult = latestResult;
+    }
+
+    /** Returns only on success. The leader ends a failed cut-over by cancelling its request, which interrupts this thread. */
+    @Override
+    public CutOver run() throws InterruptedException {
+        copy.awaitInSync(progress);
+        CutOver result = null;
+        while (result == null) {
+            if (prepare()) {
+                result = followInstructions();
+            }
+        }
+        return result;
+    }
+
+    /**
+     * Runs the early comparison, if one is possible. Returns true if this member is ready for instructions, and false if the comparison
+     * must begin again.
+     */
+    private boolean prepare() throws InterruptedException {
+        boolean isEarly = comparison.compareEarly();
+        handOver.connect();
+        Step next = isEarly ? comparison.converge() : Step.PAUSE;
+        if (next == Step.REPORT_UNEQUAL) {
+            leader.acknowledge(new MemberInstruction.Ack(0, latestResult.get()));
+            // Wait for the leader to cancel the request.
+            Thread.sleep(Long.MAX_VALUE);
+        }
+        return next != Step.COMPARE_EARLY;
+    }
+
+    /**
+     * Reports readiness, and executes the leader's instructions. Returns the cut-over's result; null if the comparison must begin again.
+     */
+    private @Nullable CutOver followInstructions() throws InterruptedException {
+        long ackedSequence = 0;
+        leader.acknowledge(new MemberInstruction.Ack(0, null));
+        long nextRefreshNanos = context.nowNanos();
+        while (true) {
+            MemberInstruction instruction = leader.latestInstruction();
+            if (instruction.kind() == MemberInstruction.Kind.STOP) {
+                return stopCopy(instruction, ackedSequence);
+            }
+            String invalidationReason = comparison.invalidationReason();
+            // There is no time to compare again while the source is paused. Otherwise withdraw readiness, and start
+            // over.
+            if (invalidationReason != null
+                    && instruction.kind() == MemberInstruction.Kind.COMPARE
+                    && stopMode == WriteStopMode.PAUSE) {
+                throw new SyncException(
+                        "The comparison is no longer valid, because " + invalidationReason + ". Retry the cut-over");
+            }
+            if (invalidationReason != null) {
+                leader.acknowledge(null);
+                comparison.discard(invalidationReason);
+                return null;
+            }
+            // Execute a new COMPARE. Otherwise recheck the changed keys periodically, as long as the source may still
+            // receive writes.
+            if (instruction.sequence() > ackedSequence && compare(instruction)) {
+                ackedSequence = instruction.sequence();
+                leader.acknowledge(new MemberInstruction.Ack(ackedSequence, latestResult.get()));
+            } else if ((ackedSequence == 0 || stopMode != WriteStopMode.PAUSE)
+                    && context.nowNanos() - nextRefreshNanos >= 0) {
+                comparison.refresh();
+                nextRefreshNanos = context.nowNanos() + CutOverFollowers.REFRESH_INTERVAL.toNanos();
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+    }
+
+    /** Returns false if there is no verdict: a newer instruction has arrived, or the comparison was invalidated. */
+    private boolean compare(MemberInstruction instruction) throws InterruptedException {
+        List<PrimaryPosition> positions = comparison.withLocalShardNames(instruction.positions());
+        // Called only to throw if a source primary was replaced.
+        CutOverDecision.afterPause(comparison.baseline(), positions);
+        comparison.requestCatchUp();
+        if (!awaitCatchUp(instruction, positions)) {
+            return false;
+        }
+        handOver.awaitReplicas();
+        try {
+            comparison.compareRemaining();
+        } catch (SyncException e) {
+            if (comparison.invalidationReason() == null) {
+                throw e;
+            }
+        }
+        if (comparison.invalidationReason() != null) {
+            return false;
+        }
+        // Called only to throw if the copy had a failure. The leader judges equality and client writes.
+        CutOverDecision.afterComparison(/* equal= */ true, /* writtenPrimary= */ null, comparison.hadCopyFailure());
+        comparison.publishResult();
+        return true;
+    }
+
+    /**
+     * Waits until the target has reached these replication positions of the source. Returns false if a newer instruction arrives first.
+     * Throws after a timeout if the source is paused.
+     */
+    private boolean awaitCatchUp(MemberInstruction instruction, List<PrimaryPosition> positions)
+            throws InterruptedException {
+        long startNanos = context.nowNanos();
+        while (leader.latestInstruction().sequence() == instruction.sequence()) {
+            copy.throwIfFailed();
+            Step next = CutOverDecision.whileApplying(
+                    Step.APPLY_THE_REST,
+                    comparison.describeBacklog(positions),
+                    stopMode == WriteStopMode.PAUSE,
+                    Duration.ofNanos(context.nowNanos() - startNanos));
+            if (next != Step.APPLY_THE_REST) {
+                return true;
+            }
+            Thread.sleep(POLL_MILLIS);
+        }
+        return false;
+    }
+
+    private CutOver stopCopy(MemberInstruction instruction, long ackedSequence) throws InterruptedException {
+        List<PrimaryPosition> positions = comparison.withLocalShardNames(instruction.positions());
+        awaitCatchUp(instruction, positions);
+        // STOP is valid only if this member has acknowledged the COMPARE right before it.
+        if (ackedSequence != instruction.sequence() - 1 || comparison.invalidationReason() != null) {
+            throw new SyncException("The comparison of source and target is no longer valid, because sync was"
+                    + " interrupted by a failure. Retry the cut-over");
+        }
+        // Abort if a managed service has pointed its address to a new primary.
+        AddressMoveGuard.requireNotMoved(copy.source(), "source");
+        AddressMoveGuard.requireNotMoved(context.target(), "target");
+        copy.stopCopier();
+        copy.throwIfFailed();
+        // Called only to throw if the copy had a failure, or has not caught up.
+        CutOverDecision.afterEndOfCopy(
+                stopMode, comparison.describeBacklog(positions), null, comparison.hadCopyFailure());
+        handOver.requireNothingLost(comparison.shardNumbers(positions));
+        // The leader will delete this member's lease (its lock in the target), which must not count as a failure.
+        copy.expectLeaseRemoval();
+        leader.acknowledge(new MemberInstruction.Ack(instruction.sequence(), latestResult.get()));
+        while (leader.latestInstruction().kind() != MemberInstruction.Kind.DONE) {
+            Thread.sleep(POLL_MILLIS);
+        }
+        return Objects.requireNonNull(leader.latestInstruction().result());
+    }
+
+    @Override
+    public void close() {
+        try (handOver) {
+            comparison.close();
+        }
+    }
+}

@@ -1,0 +1,102 @@
+package dev.lockstep.sync.internal.copy.cutover;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.source.Sentinels;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * Aborts a cut-over (the final switch from source to target) if a Sentinel failover of the source is in progress. Confined to one thread.
+ */
+final class SentinelFailoverGuard implements AutoCloseable {
+    /* Sentinels promote the replica first, and demote the former primary up to ten seconds later. Both accept writes meanwhile, but a
+     * cut-over pauses or monitors only one. That node shows no sign of the failover, so the sentinels and the other nodes are queried. */
+
+    private static final RespCommand INFO_REPLICATION = RespCommand.of("INFO", "replication");
+
+    private final ServerAccess source;
+    private final Sentinels sentinels = new Sentinels();
+    private final List<ServerConnection> nodes = new ArrayList<>();
+
+    SentinelFailoverGuard(ServerAccess source) {
+        this.source = source;
+    }
+
+    /** Connects now, so that the pause need not wait for it. A server that is down neither votes nor takes writes. */
+    void connect() throws InterruptedException {
+        List<ServerConnection> connections = allConnections();
+        if (source.deployment().mode() != Deployment.Mode.SENTINEL
+                || (!connections.isEmpty() && connections.stream().noneMatch(ServerConnection::isLost))) {
+            return;
+        }
+        close();
+        sentinels.connect(source, (sentinel, error) -> {});
+        for (Node node : source.shards().get(0).nodes().filter(Node::reachable).toList()) {
+            try {
+                nodes.add(source.probe(node.address()));
+            } catch (RetryLaterException e) {
+                // it is down
+            }
+        }
+    }
+
+    private List<ServerConnection> allConnections() {
+        List<ServerConnection> connections = new ArrayList<>(nodes);
+        sentinels.all().forEach(sentinel -> connections.add(sentinel.connection()));
+        return connections;
+    }
+
+    /** Takes one round trip. */
+    void requireNoFailover() throws InterruptedException {
+        connect(); // a failover closes the connections of the nodes whose roles it changes
+        RespCommand sentinelMaster = RespCommand.of(
+                "SENTINEL", "MASTER", String.valueOf(source.deployment().primaryName()));
+        Map<ServerConnection, CompletableFuture<Reply>> pendingReplies = new LinkedHashMap<>();
+        allConnections()
+                .forEach(server -> pendingReplies.put(
+                        server, server.send(nodes.contains(server) ? INFO_REPLICATION : sentinelMaster)));
+        List<NodeAddress> primaries = new ArrayList<>();
+        for (Map.Entry<ServerConnection, CompletableFuture<Reply>> entry : pendingReplies.entrySet()) {
+            ServerConnection server = entry.getKey();
+            try {
+                // The command argument only labels errors. A data node replies with its role, and a sentinel with
+                // flags.
+                Reply reply = server.awaitOrError(entry.getValue(), INFO_REPLICATION);
+                if ("master".equals(reply.info().field("role"))) {
+                    primaries.add(server.node());
+                } else if (String.valueOf(reply.field("flags").string()).contains("failover_in_progress")) {
+                    throw failoverInProgress("sentinel " + server.node() + " is replacing the primary");
+                }
+            } catch (RetryLaterException e) {
+                server.close();
+            }
+        }
+        if (primaries.size() > 1) {
+            throw failoverInProgress("several nodes accept writes " + primaries);
+        }
+    }
+
+    private static SyncException failoverInProgress(String evidence) {
+        return new SyncException("The source is failing over: " + evidence
+                + ". Do not switch the application. The source accepts writes again; retry the cut-over once the"
+                + " failover is complete");
+    }
+
+    @Override
+    public void close() {
+        sentinels.close();
+        nodes.forEach(ServerConnection::close);
+        nodes.clear();
+    }
+}

@@ -1,0 +1,316 @@
+package dev.lockstep.sync.internal.copy.cutover;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.DivergenceException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.state.Canaries;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CutOverMark;
+import dev.lockstep.sync.internal.transfer.state.LeaseKeeper;
+import dev.lockstep.sync.internal.transfer.state.MetadataCleanup;
+import dev.lockstep.sync.internal.transfer.state.ShardRecord;
+import dev.lockstep.sync.internal.transfer.state.TargetStore;
+import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import java.time.Instant;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The last step of a cut-over (the switch of the application from source to target): turns the target into an independent deployment by
+ * deleting the metadata keys that the copy has stored there. It leaves a cut-over <em>mark</em>, an entry that keeps a restarted copy
+ * from overwriting the target. Confined to one thread at a time.
+ *
+ * <p>The metadata includes a progress <em>record</em> per source shard, a <em>checkpoint</em> (applied stream offset) per slot, and the
+ * <em>lease</em>, which keeps other writers out. If several processes share the copy, it also includes the <em>assignment</em> of slots to
+ * these processes.
+ */
+public final class TargetHandOver implements AutoCloseable {
+    /* The shards' progress records are deleted first, on the replicas too. Without them the other metadata is meaningless, and a restarted
+     * copy begins with a full copy. In the opposite order, a crash in between would leave records without their per-slot checkpoints, and
+     * the next process would apply commands twice.
+     *
+     * The target may lose its data during or after the comparison. So the canaries (marker keys that vanish with the data) are checked
+     * before the records are deleted. */
+
+    private static final Logger LOG = LoggerFactory.getLogger(TargetHandOver.class);
+    private static final int MAX_ATTEMPTS = 3;
+
+    private final LeaseKeeper leaseKeeper;
+    private final CopyContext context;
+    private final String sourceForMark;
+    /** The cut-over mark, once it may have been written; otherwise null. */
+    private @Nullable CutOverMark mark;
+
+    private @Nullable TargetNodes connections;
+    private List<ShardRecord> sourceShards = List.of();
+    private boolean recordsMayBeGone;
+    private boolean markRemovalFailed;
+
+    /** Whether the records are deleted, and deletion of the other metadata keys has not been attempted yet. */
+    private boolean cleanUpPending;
+
+    /** @param sourceForMark the source that the mark names */
+    public TargetHandOver(LeaseKeeper leaseKeeper, CopyContext context, String sourceForMark) {
+        this.sourceForMark = sourceForMark;
+        this.leaseKeeper = leaseKeeper;
+        this.context = context;
+    }
+
+    @FunctionalInterface
+    private interface Step {
+        void run(TargetNodes primaries) throws RetryLaterException, InterruptedException;
+    }
+
+    /** Connects to the target in advance, so that connecting does not lengthen the pause of the source's writes. */
+    void connect() throws InterruptedException {
+        try {
+            withRetries(1, primaries -> {});
+        } catch (RetryLaterException e) {
+            // The next step connects again, and reports a lasting failure.
+        }
+    }
+
+    /** Waits for the target's replicas, so that a failover from now on loses nothing. */
+    void awaitReplicas() throws InterruptedException {
+        try {
+            withRetries(1, primaries -> ReplicaWait.create(primaries, context).await());
+        } catch (RetryLaterException e) {
+            throw new SyncException(
+                    "The cut-over was aborted, because the target could still lose the latest writes in a failover: "
+                            + e.getMessage() + ". The source accepts writes again; retry the cut-over",
+                    e);
+        }
+    }
+
+    /**
+     * Deletes the shards' records. From then on the application may write to the target.
+     *
+     * @param shardNumbers the records that must exist
+     * @param proof the comparison, which is repeated if an attempt fails halfway
+     * @param checkPause throws if the source may have accepted a write
+     */
+    void removeRecords(List<Integer> shardNumbers, Proof proof, Runnable checkPause) throws InterruptedException {
+        try {
+            withRetries(MAX_ATTEMPTS, primaries -> {
+                // Fencing kills earlier connections, so that none of their delayed writes can still execute.
+                context.fence().fenceClosedWriters(primaries); // a late write would overwrite the application's
+                checkPause.run();
+                ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+                if (!recordsMayBeGone) {
+                    sourceShards = checkRecords(shardNumbers, primaries);
+                } else if (!isStillEqual(proof)) { // the records, which would show a flush of the target, may be gone
+                    throw targetLostData();
+                }
+                recordsMayBeGone = true;
+                // The next call also deletes the slot assignment of a shared copy. This process must be allowed to go
+                // on without it.
+                context.lease().membership().setOutlivesAssignment(true);
+                deleteRecords(primaries.recordsConnection());
+                // Fence the other processes too: one that considers the cut-over failed must not resume writing.
+                if (context.options().assignment != null) {
+                    context.fence().fenceFormerWriters(primaries);
+                }
+                replicaWait.await();
+            });
+        } catch (RetryLaterException e) {
+            throw removalFailed(e);
+        }
+        cleanUpPending = true;
+    }
+
+    /** The check that each other process of a shared copy makes before the leader deletes the records. */
+    void requireNothingLost(List<Integer> shardNumbers) throws InterruptedException {
+        try {
+            withRetries(MAX_ATTEMPTS, primaries -> {
+                context.fence().fenceClosedWriters(primaries);
+                checkRecords(shardNumbers, primaries);
+            });
+        } catch (RetryLaterException e) {
+            throw new SyncException(
+                    "Cannot confirm that the target still has all copied data: " + e.getMessage()
+                            + ". Retry the cut-over",
+                    e);
+        }
+    }
+
+    /** Deletes the records and writes the mark in one transaction, since a restarted copy that found neither would overwrite the target. */
+    private void deleteRecords(ServerConnection node) throws RetryLaterException, InterruptedException {
+        RespCommand delete = RespCommand.of(
+                "DEL",
+                context.metadataKeys().recordsKey(),
+                context.metadataKeys().slotAssignmentKey());
+
+        Instant now = Instant.ofEpochSecond(context.wallClockMillis().getAsLong() / 1_000);
+        CutOverMark writtenMark =
+                new CutOverMark(context.selection(), now, context.metadataKeys().name(), sourceForMark);
+        mark = writtenMark;
+        node.callInTransaction(writtenMark.writeCommand(sourceShards), delete);
+    }
+
+    /** Removes the mark after a failed cut-over. The application stays with the source, so the target must accept a new copy. */
+    public void removeMark() {
+        CutOverMark writtenMark = mark;
+        if (writtenMark == null) {
+            return;
+        }
+        boolean interrupted = Thread.interrupted();
+        try {
+            withRetries(MAX_ATTEMPTS, primaries -> primaries.recordsConnection().call(writtenMark.deleteCommand()));
+        } catch (RetryLaterException | RuntimeException | InterruptedException e) {
+            interrupted |= e instanceof InterruptedException;
+            markRemovalFailed = true;
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** What the user has to do if the copy has ended with a failed cut-over. */
+    public String recoveryAdvice() {
+        if (mark != null && markRemovalFailed) {
+            return "The target may still be marked as cut over, which prevents sync from overwriting it."
+                    + " Start sync again with --overwrite-cut-over " + mark.time();
+        }
+        return "Start sync again" + (recordsMayBeGone ? " with --existing replace" : "");
+    }
+
+    private SyncException removalFailed(RetryLaterException cause) {
+        return new SyncException(
+                "The target has all data, but the metadata keys "
+                        + context.metadataKeys().prefix()
+                        + "* could not be deleted: " + cause.getMessage()
+                        + ". The source accepts writes again; restart sync",
+                cause);
+    }
+
+    private static boolean isStillEqual(Proof proof) throws InterruptedException {
+        try {
+            return proof.holds();
+        } catch (SyncException e) { // its text would not say that sync has to be restarted
+            throw new SyncException(
+                    "The target failed during the last step of the cut-over, and sync cannot confirm that it still"
+                            + " matches the source. The source accepts writes again;"
+                            + " restart sync",
+                    e);
+        }
+    }
+
+    /**
+     * Deletes the metadata keys that {@code removeRecords} has left. The copy's temporary keys need no clean-up, since they exist only
+     * within a transaction.
+     */
+    void removeRemainingMetadata() throws InterruptedException {
+        try {
+            unlinkMetadataKeys();
+        } catch (RetryLaterException e) {
+            throw removalFailed(e);
+        }
+    }
+
+    private void unlinkMetadataKeys() throws RetryLaterException, InterruptedException {
+        cleanUpPending = false;
+        withRetries(MAX_ATTEMPTS, primaries -> {
+            primaries.recordsConnection().call("UNLINK", context.metadataKeys().suspectKeysKey());
+            MetadataCleanup.run(primaries, context, leaseKeeper);
+        });
+    }
+
+    private void withRetries(int attempts, Step step) throws RetryLaterException, InterruptedException {
+        for (int attempt = 1; ; attempt++) {
+            try {
+                step.run(primaries());
+                return;
+            } catch (RetryLaterException e) {
+                disconnect();
+                if (attempt == attempts) {
+                    throw e;
+                }
+            }
+        }
+    }
+
+    private TargetNodes primaries() throws RetryLaterException, InterruptedException {
+        TargetNodes primaries = connections;
+        if (primaries != null) {
+            try {
+                primaries.throwIfFailed();
+                return primaries;
+            } catch (RetryLaterException e) { // a server may close an idle connection
+                disconnect();
+            }
+        }
+        primaries = context.connect();
+        connections = primaries;
+        return primaries;
+    }
+
+    /** Checks that the target is the one that was copied to, and has lost nothing since. */
+    private static List<ShardRecord> checkRecords(List<Integer> shardNumbers, TargetNodes primaries)
+            throws RetryLaterException, InterruptedException {
+        Map<Integer, ShardRecord> stored = new HashMap<>();
+        new TargetStore(primaries)
+                .readCopyRecord()
+                .shards()
+                .forEach(shardRecord -> stored.put(shardRecord.shardNumber(), shardRecord));
+        for (int shardNumber : shardNumbers) {
+            ShardRecord record = stored.get(shardNumber);
+            if (record == null || record.phase() != ShardRecord.Phase.LIVE) {
+                throw targetLostData();
+            }
+            try {
+                // check() returns the record unchanged only if its canaries are up to date.
+                if (!new Canaries(primaries, record).check().equals(record)) {
+                    throw targetLostData(); // a server has lost its latest writes
+                }
+            } catch (DivergenceException e) {
+                throw targetLostData();
+            }
+        }
+        return List.copyOf(stored.values());
+    }
+
+    private static SyncException targetLostData() {
+        return new SyncException("The target was emptied after the comparison, or one of its servers restarted without"
+                + " its data. The source accepts writes again; restart sync");
+    }
+
+    /** Deletes the remaining metadata keys, if the cut-over deferred that to keep its pause short. */
+    @Override
+    public void close() {
+        try {
+            if (cleanUpPending) {
+                unlinkMetadataKeys();
+            }
+        } catch (RetryLaterException | RuntimeException e) {
+            warnOfLeftoverKeys(String.valueOf(e.getMessage()));
+        } catch (InterruptedException e) {
+            warnOfLeftoverKeys("interrupted");
+            Thread.currentThread().interrupt();
+        } finally {
+            disconnect();
+        }
+    }
+
+    private void warnOfLeftoverKeys(String cause) {
+        LOG.warn(
+                "Cannot delete the sync metadata keys {}* from the target: {}. These keys are no longer used;"
+                        + " delete them manually",
+                context.metadataKeys().prefix(),
+                cause);
+    }
+
+    private void disconnect() {
+        if (connections != null) {
+            connections.close();
+            connections = null;
+        }
+    }
+}

@@ -1,0 +1,136 @@
+package dev.lockstep.sync.internal.copy.keywise;
+
+import static dev.lockstep.format.internal.command.Resp.ascii;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.transfer.apply.FunctionLibraries;
+import dev.lockstep.sync.internal.transfer.apply.SharedLibraries;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.internal.ErrorCode;
+import java.util.Arrays;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.locks.ReentrantLock;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Makes the target's function libraries equal to the source's in a key-by-key copy. Key notifications do not cover functions, so they are
+ * listed and compared. Each worker thread reads the primaries of its own partition of the source. Thread-safe.
+ */
+final class FunctionLibraryCopier {
+
+    private static final RespCommand LIST = RespCommand.of("FUNCTION", "LIST", "WITHCODE");
+
+    private final List<WorkerPartition> partitions;
+    private final CopyContext context;
+
+    /** One worker at a time changes the target's libraries. */
+    private final ReentrantLock lock = new ReentrantLock();
+
+    /** What each worker has last seen at its primaries. Guarded by the lock. */
+    private final IdentityHashMap<WorkerPartition, Map<String, byte[]>> librariesByWorker = new IdentityHashMap<>();
+
+    FunctionLibraryCopier(List<WorkerPartition> partitions, CopyContext context) {
+        this.partitions = partitions;
+        this.context = context;
+    }
+
+    /** Reads the libraries at one worker's primaries. Once every worker has done so, writes the union of their libraries to the target. */
+    void copy(WorkerPartition partition, SourcePrimaries source, TargetNodes target)
+            throws RetryLaterException, InterruptedException {
+        if (!context.selection().hasSourceSlot(0)) {
+            return; // if several processes share the copy, the one with slot 0 copies libraries
+        }
+        Map<String, byte[]> libraries = read(source);
+        lock.lockInterruptibly();
+        try {
+            // A null result removes the worker's entry, so that nothing is written.
+            librariesByWorker.compute(partition, (ignored, before) -> libraries);
+            if (librariesByWorker.size() == partitions.size()) {
+                Map<String, byte[]> wanted = new TreeMap<>();
+                partitions.forEach(
+                        other -> librariesByWorker.getOrDefault(other, Map.of()).forEach(wanted::putIfAbsent));
+                write(target, wanted);
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Null if the source does not show its libraries. */
+    private @Nullable Map<String, byte[]> read(SourcePrimaries source)
+            throws RetryLaterException, InterruptedException {
+        Map<String, byte[]> wanted = new TreeMap<>();
+        for (Reply reply : source.executeOnAll(LIST)) {
+            if (reply instanceof Reply.Failure failure) {
+                if (failure.isTransient()) {
+                    throw new RetryLaterException(Message.of("sync.source.functions-rejected", failure.text()));
+                }
+                if (failure.is(ErrorCode.NOPERM)) {
+                    context.warnings()
+                            .accept(
+                                    "Function libraries are not copied, because the source user has no permission to list"
+                                            + " them. If the source has any, grant +function|list");
+                }
+                return null;
+            }
+            FunctionLibraries.parse(reply).forEach(wanted::putIfAbsent);
+        }
+        return wanted;
+    }
+
+    private static void write(TargetNodes target, Map<String, byte[]> wanted)
+            throws RetryLaterException, InterruptedException {
+        for (ServerConnection node : target.connections()) {
+            // A target that lacks FUNCTION is an error only if the source has libraries.
+            Map<String, byte[]> present =
+                    FunctionLibraries.parse(wanted.isEmpty() ? node.callOrError(LIST) : node.call(LIST));
+            // Claiming a library fails if the target has different code under that name that this copy did not load.
+            if (target.selection().sharesTarget()) {
+                present.keySet().retainAll(wanted.keySet()); // the others are not this copy's
+                for (Map.Entry<String, byte[]> library : wanted.entrySet()) {
+                    if (!Arrays.equals(library.getValue(), present.get(library.getKey()))) {
+                        SharedLibraries.claimLibrary(target, library.getValue());
+                    }
+                }
+            }
+            makeEqual(node, present, wanted);
+        }
+    }
+
+    private static void makeEqual(ServerConnection node, Map<String, byte[]> present, Map<String, byte[]> wanted)
+            throws RetryLaterException, InterruptedException {
+        for (String name : present.keySet()) {
+            if (!wanted.containsKey(name)) {
+                node.call("FUNCTION", "DELETE", name);
+            }
+        }
+        Map<String, byte[]> refused = new TreeMap<>();
+        for (Map.Entry<String, byte[]> library : wanted.entrySet()) {
+            if (!Arrays.equals(library.getValue(), present.get(library.getKey()))
+                    && node.callOrError(loadCommand(library.getValue())) instanceof Reply.Failure) {
+                refused.put(library.getKey(), library.getValue());
+            }
+        }
+        // A function may have moved between libraries, and the old version of the other library still holds its name.
+        for (String name : refused.keySet()) {
+            if (present.containsKey(name)) {
+                node.call("FUNCTION", "DELETE", name);
+            }
+        }
+        for (byte[] code : refused.values()) {
+            node.call(loadCommand(code));
+        }
+    }
+
+    private static RespCommand loadCommand(byte[] code) {
+        return RespCommand.of(ascii("FUNCTION"), ascii("LOAD"), ascii("REPLACE"), code);
+    }
+}

@@ -1,0 +1,179 @@
+package dev.lockstep.sync.internal.copy.keywise;
+
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.key.SlotSets;
+import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.function.BiPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One full scan of source and target in a key-by-key copy. It yields every key that may differ: all keys of the source, and then
+ * those that only the target has. In the other order it would miss a key that expires in between, which happens even while writes are
+ * paused. Confined to one thread.
+ */
+final class ScanRound {
+
+    /** Scanning pauses while this many large keys are deferred. */
+    private static final int MAX_DEFERRED_KEYS = 1_000;
+
+    private final SourcePrimaries source;
+    private final ValueReader reader;
+    /** Collects each database in which the target scan finds a key. */
+    private final Set<Integer> databases;
+
+    private final BatchPacer pacer;
+    private final long ownerChangesBefore;
+    private final boolean slotsStableAtStart;
+    private final TargetNodes target;
+    private final KeySelection selection;
+    private final SourceScan sourceScan;
+    private final ArrayDeque<DatabaseKey> targetKeys = new ArrayDeque<>();
+    private final ArrayDeque<DatabaseKey> sourceKeys = new ArrayDeque<>();
+    /** The large keys whose reads are deferred to limit the load on the source. */
+    private final Map<DatabaseKey, Long> deferredSizes = new LinkedHashMap<>();
+
+    /** Null unless a scan of the target has more pages. */
+    private @Nullable TargetKeyScan targetScan;
+
+    /** Whether the target has yet to be scanned after the source. */
+    private boolean needsFinalTargetScan;
+
+    /** @param scansTargetFirst whether to scan the target before the source too, since many stale keys may take up its memory */
+    ScanRound(
+            SourcePrimaries source,
+            ValueReader reader,
+            TargetNodes target,
+            KeySelection selection,
+            BatchPacer pacer,
+            Set<Integer> databases,
+            boolean scansTargetFirst)
+            throws RetryLaterException, InterruptedException {
+        this.source = source;
+        this.reader = reader;
+        this.databases = databases;
+        this.pacer = pacer;
+        source.refreshSlots();
+        this.ownerChangesBefore = source.ownerChanges();
+        this.slotsStableAtStart = source.areSlotsStable();
+        this.target = target;
+        this.selection = selection;
+        this.targetScan = scansTargetFirst ? scanTarget(target, SlotSets.all(), selection, targetKeys) : null;
+        this.needsFinalTargetScan = !scansTargetFirst;
+        this.sourceScan = new SourceScan(source, source.databases(), selection.withoutMapping());
+    }
+
+    /** Returns a scan that adds the target's keys in these slots to a collection, under their source names. */
+    static TargetKeyScan scanTarget(
+            TargetNodes target, BitSet slots, KeySelection selection, Collection<DatabaseKey> into)
+            throws RetryLaterException, InterruptedException {
+        return TargetKeyScan.of(
+                target,
+                slots,
+                selection,
+                (primary, database, keys) ->
+                        keys.forEach(key -> into.addAll(selection.toSourceKeys(DatabaseKey.of(database, key)))));
+    }
+
+    /** Returns up to {@code maxKeys} keys to copy next. The list may be empty although the round is not done. */
+    List<DatabaseKey> nextKeys(int maxKeys) throws RetryLaterException, InterruptedException {
+        if (deferredSizes.size() >= MAX_DEFERRED_KEYS) {
+            return List.of();
+        }
+        if (needsFinalTargetScan && !isScanningTarget() && hasScannedSource()) {
+            needsFinalTargetScan = false;
+            targetScan = scanTarget(target, SlotSets.all(), selection, targetKeys);
+        }
+        if (targetKeys.isEmpty() && targetScan != null && !targetScan.scanNextPage()) {
+            targetScan = null;
+        }
+        if (isScanningTarget()) {
+            List<DatabaseKey> batch = take(targetKeys, maxKeys);
+            pacer.acquireKeys(batch.size());
+            batch.forEach(key -> databases.add(key.database()));
+            // Keep only the keys that EXISTS does not find at the source. The source scan yields the others.
+            List<DatabaseKey> missing = reader.findPossiblyMissing(batch);
+            needsFinalTargetScan |= !hasScannedSource() && missing.size() < batch.size();
+            return missing;
+        }
+        if (sourceKeys.isEmpty() && !sourceScan.isDone()) {
+            sourceKeys.addAll(sourceScan.nextPage(maxKeys));
+            // A page without a selected key loads the source too, so it counts as one key for throttling.
+            pacer.acquireKeys(sourceKeys.isEmpty() ? 1 : 0);
+        }
+        return take(sourceKeys, maxKeys);
+    }
+
+    private boolean hasScannedSource() {
+        return sourceKeys.isEmpty() && sourceScan.isDone();
+    }
+
+    private boolean isScanningTarget() {
+        return targetScan != null || !targetKeys.isEmpty();
+    }
+
+    private static List<DatabaseKey> take(ArrayDeque<DatabaseKey> from, int maxKeys) {
+        List<DatabaseKey> batch = new ArrayList<>();
+        while (batch.size() < maxKeys && !from.isEmpty()) {
+            batch.add(from.remove());
+        }
+        return batch;
+    }
+
+    /** Keeps large keys that {@link #nextKeys} has yielded for {@link #takeDeferred}. */
+    void defer(Map<DatabaseKey, Long> sizes) {
+        deferredSizes.putAll(sizes);
+    }
+
+    /**
+     * Removes and returns the deferred keys that may be read now.
+     *
+     * @param mayRead tests a key and its size in bytes
+     */
+    List<DatabaseKey> takeDeferred(BiPredicate<DatabaseKey, Long> mayRead) {
+        List<DatabaseKey> batch = new ArrayList<>();
+        deferredSizes.forEach((key, bytes) -> {
+            if (mayRead.test(key, bytes)) {
+                batch.add(key);
+            }
+        });
+        batch.forEach(deferredSizes::remove);
+        return batch;
+    }
+
+    /** Whether the round cannot continue until deferred keys have been read. */
+    boolean isWaitingForDeferred() {
+        return deferredSizes.size() >= MAX_DEFERRED_KEYS || (hasScanned() && !deferredSizes.isEmpty());
+    }
+
+    boolean isDone() {
+        return hasScanned() && deferredSizes.isEmpty();
+    }
+
+    private boolean hasScanned() {
+        return hasScannedSource() && !needsFinalTargetScan && !isScanningTarget();
+    }
+
+    /**
+     * Whether the round has certainly seen every key. During a slot migration it can miss a key that moves from a node not yet scanned to a
+     * node already scanned.
+     *
+     * @param feedsReportMigrations whether change notifications report each key that migrates. Even then a change of a slot's owner gives
+     *     false, because an atomic slot migration may cause no notifications
+     */
+    boolean visitedAllKeys(boolean feedsReportMigrations) throws RetryLaterException, InterruptedException {
+        source.refreshSlots();
+        return source.ownerChanges() == ownerChangesBefore
+                && (feedsReportMigrations || (slotsStableAtStart && source.areSlotsStable()));
+    }
+}

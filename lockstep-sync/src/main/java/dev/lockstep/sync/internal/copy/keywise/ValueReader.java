@@ -1,0 +1,353 @@
+package dev.lockstep.sync.internal.copy.keywise;
+
+import static dev.lockstep.format.internal.command.Resp.ascii;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.key.KeyText;
+import dev.lockstep.sync.internal.copy.keywise.SourcePrimaries.Primary;
+import dev.lockstep.sync.internal.copy.keywise.SourcePrimaries.Request;
+import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.internal.ErrorCode;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.function.Function;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Reads values with DUMP, together with their expiry times, from the source primaries that own them. Follows ASK redirects during slot
+ * migration. Confined to one thread.
+ *
+ * <p>Each key is normally read in its own transaction: MULTI, PEXPIRETIME, DUMP, an optional summary command, EXEC. A server before Redis
+ * 7.0 ({@code ExpiryQuery.RELATIVE}) gets PTTL and TIME instead of PEXPIRETIME. The <em>summary command</em> (XINFO STREAM or GETRANGE)
+ * fingerprints a stream or HyperLogLog, so that the caller can later detect changes without another DUMP.
+ */
+final class ValueReader {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ValueReader.class);
+
+    /** Before Redis 7.0 an expiry time is the sum of TIME and PTTL, so two readings of it may differ. */
+    private static final long TOLERANCE_MILLIS = 2;
+
+    private static final long TOLERANCE_WITHOUT_MULTI_MILLIS = 100;
+
+    private static final RespCommand MULTI = RespCommand.of("MULTI");
+    private static final RespCommand EXEC = RespCommand.of("EXEC");
+    private static final RespCommand TIME = RespCommand.of("TIME");
+    private static final RespCommand ASKING = RespCommand.of("ASKING");
+
+    /**
+     * @param payload the reply to DUMP; null if there is no such key
+     * @param expireAtMillis epoch time; -1 if the key does not expire
+     * @param toleranceMillis by how much another read of that time may differ
+     * @param summary the reply to the summary command, which fingerprints a stream or HyperLogLog; nil without one
+     */
+    @SuppressWarnings("ArrayRecordComponent") // nobody compares values
+    record Value(
+            DatabaseKey key,
+            String shard,
+            byte @Nullable [] payload,
+            long expireAtMillis,
+            long toleranceMillis,
+            Reply summary) {}
+
+    /**
+     * One attempt to read a key.
+     *
+     * @param asking whether to send ASKING, because the primary is importing the key's slot
+     * @param withoutMulti whether to avoid a transaction, which a server refuses when it is out of memory
+     * @param summary the summary command, sent last in the transaction; null for none
+     */
+    private record Attempt(
+            DatabaseKey key,
+            Primary primary,
+            boolean asking,
+            boolean withoutMulti,
+            @Nullable RespCommand summary) {
+
+        static Attempt first(DatabaseKey key, Primary owner, @Nullable RespCommand summary) {
+            return new Attempt(key, owner, false, false, summary);
+        }
+
+        Attempt withoutSummary() {
+            return new Attempt(key, primary, asking, false, null);
+        }
+
+        Attempt redirectedTo(Primary importer) {
+            return new Attempt(key, importer, true, withoutMulti, summary);
+        }
+
+        Attempt outsideTransaction() {
+            return new Attempt(key, primary, asking, true, null);
+        }
+    }
+
+    private final SourcePrimaries source;
+
+    private final Set<String> refusedOptionalCommands = new HashSet<>();
+
+    ValueReader(SourcePrimaries source) {
+        this.source = source;
+    }
+
+    /** Returns the approximate size of each value in bytes: 0 if the key does not exist, -1 if the source does not report the size. */
+    long[] readSizes(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        return executeAtOwners(keys, key -> RespCommand.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())).stream()
+                .mapToLong(size -> size instanceof Reply.Nil ? 0 : size.number(-1))
+                .toArray();
+    }
+
+    /** Returns the keys that are streams; none if the source refuses TYPE. */
+    List<DatabaseKey> findStreams(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        if (refusedOptionalCommands.contains("TYPE")) {
+            return List.of();
+        }
+        List<Reply> types = executeAtOwners(keys, key -> RespCommand.of(ascii("TYPE"), key.bytes()));
+        if (types.stream().anyMatch(ValueReader::isRefusal)) {
+            refusedOptionalCommands.add("TYPE");
+        }
+        return IntStream.range(0, keys.size())
+                .filter(i -> "stream".equals(types.get(i).string()))
+                .mapToObj(keys::get)
+                .toList();
+    }
+
+    private static boolean isRefusal(Reply reply) {
+        return reply instanceof Reply.Failure failure
+                && !failure.isTransient()
+                && !failure.isSlotMove()
+                && !failure.is(ErrorCode.OOM);
+    }
+
+    /** Returns the keys for which EXISTS replies with 0 or an error. Only {@link #read} can confirm that a key is missing. */
+    List<DatabaseKey> findPossiblyMissing(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        List<Reply> replies = executeAtOwners(keys, key -> RespCommand.of(ascii("EXISTS"), key.bytes()));
+        return IntStream.range(0, keys.size())
+                .filter(i -> replies.get(i).number(0) == 0)
+                .mapToObj(keys::get)
+                .toList();
+    }
+
+    /** The answer of each key's owner to one command, which may be an error. */
+    List<Reply> executeAtOwners(List<DatabaseKey> keys, Function<DatabaseKey, RespCommand> command)
+            throws RetryLaterException, InterruptedException {
+        List<Request> requests = new ArrayList<>();
+        for (DatabaseKey key : keys) {
+            Primary owner = Objects.requireNonNullElse(
+                    source.ownerOf(key), source.primaries().get(0));
+            requests.add(new Request(owner, key.database(), List.of(command.apply(key))));
+        }
+        return source.execute(requests).stream().map(replies -> replies.get(0)).toList();
+    }
+
+    /**
+     * Reads each key together with its expiry time.
+     *
+     * @param summaries an extra command for some keys, which must run atomically with the DUMP
+     * @param timer measures the time spent by the source; null to skip that
+     * @param unread collects the keys that cannot be read right now
+     */
+    List<Value> read(
+            List<DatabaseKey> keys,
+            Map<DatabaseKey, RespCommand> summaries,
+            @Nullable ReadTimer timer,
+            List<DatabaseKey> unread)
+            throws RetryLaterException, InterruptedException {
+        List<Attempt> attempts = new ArrayList<>();
+        for (DatabaseKey key : keys) {
+            Primary owner = source.ownerOf(key);
+            if (owner == null) {
+                unread.add(key);
+            } else {
+                RespCommand summary = summaries.get(key);
+                attempts.add(Attempt.first(
+                        key,
+                        owner,
+                        summary == null || refusedOptionalCommands.contains(summary.name()) ? null : summary));
+            }
+        }
+        return collectValues(attempts, execute(attempts, timer), timer, unread);
+    }
+
+    /**
+     * Refreshes slot ownership; call it if keys stayed unread. No read may be in flight, because its ASK redirect could then be followed to
+     * the importing node of a later migration.
+     */
+    void followSlotMoves() throws RetryLaterException, InterruptedException {
+        source.refreshSlots();
+    }
+
+    private List<List<Reply>> execute(List<Attempt> attempts, @Nullable ReadTimer timer)
+            throws RetryLaterException, InterruptedException {
+        List<Request> requests = attempts.stream().map(ValueReader::toRequest).toList();
+        return timer == null ? source.execute(requests) : timer.execute(source, requests);
+    }
+
+    /** Parses the replies into values, and retries the reads that failed in a recoverable way. */
+    private List<Value> collectValues(
+            List<Attempt> attempts, List<List<Reply>> replies, @Nullable ReadTimer timer, List<DatabaseKey> unread)
+            throws RetryLaterException, InterruptedException {
+        List<Value> values = new ArrayList<>();
+        List<Attempt> retries = new ArrayList<>();
+        for (int i = 0; i < replies.size(); i++) {
+            Attempt attempt = attempts.get(i);
+            List<Reply> attemptReplies = new ArrayList<>(replies.get(i));
+            Reply summary = attempt.summary() == null ? Reply.Nil.NIL : takeSummary(attemptReplies);
+            Reply.Failure failure = firstFailure(attemptReplies);
+            Value value = failure == null ? parseValue(attempt, attemptReplies, summary) : null;
+            Attempt next = failure == null ? null : nextAttempt(attempt, attemptReplies, failure);
+            if (value != null) {
+                values.add(value);
+            } else if (next != null) {
+                retries.add(next);
+            } else {
+                unread.add(attempt.key());
+            }
+        }
+        if (!retries.isEmpty()) {
+            values.addAll(collectValues(retries, execute(retries, timer), timer, unread));
+        }
+        return values;
+    }
+
+    /**
+     * Removes the summary command's reply from the end of the EXEC reply, and returns it. It is an error if the key is gone or has another
+     * type, which must not fail the read.
+     */
+    private static Reply takeSummary(List<Reply> replies) {
+        List<Reply> reads = replies.get(replies.size() - 1).elements();
+        if (reads.isEmpty()) {
+            return Reply.Nil.NIL;
+        }
+        replies.set(replies.size() - 1, new Reply.Many(reads.subList(0, reads.size() - 1)));
+        return reads.get(reads.size() - 1);
+    }
+
+    /**
+     * Returns the retry for a failed read: without the summary command if that was refused, at the importing node after ASK, or without
+     * MULTI after OOM. Returns null if the key cannot be read now because its slot is moving.
+     */
+    private @Nullable Attempt nextAttempt(Attempt attempt, List<Reply> replies, Reply.Failure failure)
+            throws RetryLaterException {
+        RespCommand summary = attempt.summary();
+        // The last two replies are those of the summary command and EXEC.
+        if (summary != null && isRefusal(failure) && firstFailure(replies.subList(0, replies.size() - 2)) == null) {
+            if (refusedOptionalCommands.add(summary.name())) {
+                LOG.warn(
+                        "The source rejected {}: {}. Sync continues, but puts extra load on the source, because it may"
+                                + " have to re-read all streams and HyperLogLogs. To avoid this, grant the source user +xinfo +getrange",
+                        summary.name(),
+                        failure.text());
+            }
+            return attempt.withoutSummary();
+        }
+        if (failure.isSlotMove()) {
+            Primary importer = failure.is(ErrorCode.ASK) && !attempt.asking() ? source.importerOf(attempt.key()) : null;
+            return importer == null ? null : attempt.redirectedTo(importer);
+        }
+        if (failure.is(ErrorCode.OOM) && !attempt.withoutMulti()) {
+            return attempt.outsideTransaction();
+        }
+        throw readError(
+                Message.of(
+                        "sync.keywise.read-rejected",
+                        attempt.primary().address(),
+                        KeyText.abbreviate(attempt.key().bytes()),
+                        attempt.key().database(),
+                        failure.text()),
+                failure);
+    }
+
+    private static RetryLaterException readError(Message problem, Reply.Failure failure) {
+        return failure.toRetryOrThrow(
+                problem,
+                ". Key-by-key sync requires this command; run with --dry-run to check commands and permissions");
+    }
+
+    private static Request toRequest(Attempt attempt) {
+        ExpiryQuery expiries = attempt.primary().connection().expiryQuery();
+        byte[] name = attempt.key().bytes();
+        List<RespCommand> expiry = expiries == ExpiryQuery.RELATIVE
+                ? List.of(expiries.commandFor(name), TIME)
+                : List.of(expiries.commandFor(name));
+        List<RespCommand> reads = new ArrayList<>(expiry);
+        reads.add(RespCommand.of(ascii("DUMP"), name));
+        List<RespCommand> commands = new ArrayList<>();
+        if (attempt.withoutMulti()) {
+            // Without a transaction, the expiry is read before and after DUMP to detect a concurrent change.
+            reads.addAll(expiry);
+            for (RespCommand read : reads) {
+                commands.addAll(attempt.asking() ? List.of(ASKING, read) : List.of(read));
+            }
+        } else {
+            commands.addAll(attempt.asking() ? List.of(ASKING, MULTI) : List.of(MULTI));
+            commands.addAll(reads);
+            Optional.ofNullable(attempt.summary()).ifPresent(commands::add);
+            commands.add(EXEC);
+        }
+        return new Request(attempt.primary(), attempt.key().database(), commands);
+    }
+
+    private static Reply.@Nullable Failure firstFailure(List<Reply> replies) {
+        for (Reply reply : replies) {
+            Reply.Failure failure = reply instanceof Reply.Failure direct ? direct : firstFailure(reply.elements());
+            if (failure != null) {
+                return failure;
+            }
+        }
+        return null;
+    }
+
+    /** Null if the expiry time changed around a read without a transaction. */
+    private static @Nullable Value parseValue(Attempt attempt, List<Reply> replies, Reply summary) {
+        List<Reply> reads = attempt.withoutMulti()
+                ? replies.stream()
+                        .filter(reply -> !(reply instanceof Reply.Status))
+                        .toList()
+                : replies.get(replies.size() - 1).elements();
+        ExpiryQuery expiries = attempt.primary().connection().expiryQuery();
+        boolean isRelative = expiries == ExpiryQuery.RELATIVE;
+        // The replies are: expiry (one, or PTTL and TIME), DUMP, and without MULTI the expiry again.
+        int dumpIndex = isRelative ? 2 : 1;
+        if (reads.size() != (attempt.withoutMulti() ? 2 * dumpIndex + 1 : dumpIndex + 1)) {
+            throw new OperatorNeededException("Unexpected number of replies (" + reads.size() + ") from "
+                    + attempt.primary().address() + " when reading the " + attempt.key()
+                    + "; expected one per command. Check that the source is a Redis or Valkey server");
+        }
+        long expireAtMillis = parseExpireAtMillis(expiries, reads);
+        byte[] payload = reads.get(dumpIndex).bytes();
+        if (attempt.withoutMulti()) {
+            long expireAtAfterMillis = parseExpireAtMillis(expiries, reads.subList(dumpIndex + 1, reads.size()));
+            // A time below -1 means that the key did not exist yet when its expiry was first read.
+            if (Math.abs(expireAtAfterMillis - expireAtMillis)
+                            > (isRelative && expireAtMillis >= 0 ? TOLERANCE_WITHOUT_MULTI_MILLIS : 0)
+                    || (payload != null && expireAtMillis < -1)) {
+                return null;
+            }
+        }
+        return new Value(
+                attempt.key(),
+                attempt.primary().shard(),
+                payload,
+                Math.max(-1, expireAtMillis),
+                isRelative ? TOLERANCE_MILLIS : 0,
+                summary);
+    }
+
+    private static long parseExpireAtMillis(ExpiryQuery expiries, List<Reply> reads) {
+        return expiries.toEpochMillis(
+                reads.get(0), expiries == ExpiryQuery.RELATIVE ? ExpiryQuery.parseTimeMillis(reads.get(1)) : 0);
+    }
+}

@@ -1,0 +1,219 @@
+package dev.lockstep.sync.internal.copy.lifecycle;
+
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copy.copier.CopyEvents;
+import dev.lockstep.sync.internal.copy.preflight.CopyMethod;
+import dev.lockstep.sync.internal.copy.preflight.InspectedDeployment;
+import dev.lockstep.sync.internal.copy.preflight.OverwriteCheck;
+import dev.lockstep.sync.internal.copy.preflight.PreflightRun;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.server.WriteBlock;
+import dev.lockstep.sync.internal.transfer.source.PsyncSupport;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.state.CopyRecord;
+import dev.lockstep.sync.internal.transfer.state.LeaseKeeper;
+import dev.lockstep.sync.internal.transfer.state.SlotAssignment;
+import dev.lockstep.sync.internal.transfer.state.TargetStore;
+import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Starts a copy (a sync job): checks source and target, acquires the lease (an expiring key in the target that keeps other writers out),
+ * and prepares the target. Confined to one thread.
+ *
+ * <p>Several processes, called <em>members</em>, can share a copy. The first member to start prepares the target, and stores the
+ * <em>assignment</em> there, which says which source slots each member copies.
+ */
+final class CopyStartup {
+
+    private static final Logger LOG = LoggerFactory.getLogger(CopyStartup.class);
+
+    /**
+     * A copy that is ready to run. The caller closes the lease keeper.
+     *
+     * @param storedRecord the progress stored in the target, from which the copy resumes
+     * @param copyMethod whether to copy by PSYNC or key by key
+     */
+    record Result(CopyContext context, LeaseKeeper leaseKeeper, CopyRecord storedRecord, CopyMethod copyMethod) {}
+
+    private final ServerAccess source;
+    private final ServerAccess target;
+    private final CopyOptions options;
+    private final CopyEvents events;
+    private final Function<CopyOptions, CopyContext> contextFactory;
+    private final PreflightRun preflight;
+    private final PsyncSupport psyncSupport;
+    private final InspectedDeployment inspectedSource;
+    /** On the way back, the target is a source that a cut-over has closed. */
+    private final boolean isTargetClosed;
+
+    CopyStartup(
+            ServerAccess source,
+            ServerAccess target,
+            CopyOptions options,
+            CopyEvents events,
+            Function<CopyOptions, CopyContext> contextFactory)
+            throws InterruptedException {
+        this.source = source;
+        this.target = target;
+        this.options = options;
+        this.events = events;
+        this.contextFactory = contextFactory;
+        this.preflight = new PreflightRun(source, target, options);
+        this.psyncSupport = preflight.awaitPsyncSupport();
+        preflight.requireCopyPossible(psyncSupport);
+        this.isTargetClosed = checkClosedTarget();
+        // Throws if the source is itself a copy of the target, or another copy conflicts with this copy. The result
+        // identifies the source.
+        this.inspectedSource = preflight.checkOtherCopies();
+        preflight.awaitTargetUnpaused();
+    }
+
+    Result start() throws InterruptedException {
+        try {
+            if (isTargetClosed) {
+                reopenTarget();
+            }
+            CopyContext context = contextFactory.apply(
+                    options.member.isOnly() ? options : options.withAssignment(getOrCreateAssignment()));
+            LeaseKeeper leaseKeeper = LeaseKeeper.start(context);
+            boolean succeeded = false;
+            try {
+                CopyRecord storedRecord = options.member.isOnly()
+                        ? startAlone(context, leaseKeeper)
+                        : startAsMember(context, leaseKeeper);
+                context.lease().pin().activate();
+                succeeded = true;
+                return new Result(
+                        context, leaseKeeper, storedRecord, preflight.chooseMethod(psyncSupport, storedRecord));
+            } finally {
+                if (!succeeded) {
+                    leaseKeeper.close();
+                }
+            }
+        } catch (RetryLaterException e) {
+            throw TargetPreparation.preparationFailed(e);
+        }
+    }
+
+    /**
+     * Returns whether the target is closed.
+     *
+     * @throws SyncException if it is, and the copy may not overwrite it
+     */
+    private boolean checkClosedTarget() throws InterruptedException {
+        CopyContext context = contextFactory.apply(options.with(next -> next.member = Member.ONLY));
+        try {
+            if (!WriteBlock.isBlocked(target)) {
+                return false;
+            }
+            preflight.checkSelection();
+            try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
+                new OverwriteCheck(source, primaries, context).requireConsent(false, true);
+            }
+            return true;
+        } catch (RetryLaterException e) {
+            throw TargetPreparation.preparationFailed(e);
+        }
+    }
+
+    private void reopenTarget() throws RetryLaterException, InterruptedException {
+        WriteBlock.Reopened reopened = WriteBlock.lift(target);
+        LOG.info("Reopened the target, which a cut-over had closed to writes");
+        reopened.warnings().forEach(warning -> LOG.warn("{}", warning));
+    }
+
+    /** Starts as the only process. If members shared the copy before, this process takes over their slots. */
+    private CopyRecord startAlone(CopyContext context, LeaseKeeper leaseKeeper)
+            throws RetryLaterException, InterruptedException {
+        CopyRecord storedRecord = prepare(context, leaseKeeper.storedRecord());
+        return leaseKeeper.hadAssignment() ? new SlotAssigner(source, context).takeOverFromMembers() : storedRecord;
+    }
+
+    /** Starts as a member. The member that stored the slot assignment has already prepared the target. */
+    private CopyRecord startAsMember(CopyContext context, LeaseKeeper leaseKeeper)
+            throws RetryLaterException, InterruptedException {
+        try (TargetNode metadataNode = context.connectToRecords()) {
+            // Adds this copy, if it has a name, to the target's list of copies. Throws if another copy conflicts with
+            // it.
+            context.lease().registry().register(metadataNode.connection());
+        }
+        return leaseKeeper.storedRecord();
+    }
+
+    /**
+     * Returns the record to start from: the stored one if the copy can resume, or else a new one. Before a new copy, this method checks
+     * that the user's key mapping does not turn two source keys into one, and that the selection matches a key.
+     */
+    private CopyRecord prepare(CopyContext context, CopyRecord existing) throws InterruptedException {
+        if (existing.shards().isEmpty()
+                || !inspectedSource.isSourceOf(existing)) { // a resumed copy checks the mapping on each write instead
+            preflight.checkMapping(psyncSupport);
+            preflight.checkSelection();
+        }
+        TargetPreparation preparation = new TargetPreparation(context, events, source, inspectedSource, isTargetClosed);
+        CopyRecord storedRecord = preparation.prepare(existing);
+        try {
+            preflight.checkOtherCopies(); // a copy in the other direction may have begun at the same time
+        } catch (SyncException | OperatorNeededException e) {
+            preparation.undo(storedRecord);
+            throw e;
+        }
+        // A cut-over mark protects a target that was handed to the application. Remove those that the user has chosen
+        // to override.
+        preparation.removeCutOverMarks();
+        return storedRecord;
+    }
+
+    /**
+     * Returns the stored slot assignment if it matches this member's options. Otherwise prepares the target as a single process would, and
+     * stores a new one.
+     */
+    private SlotAssignment getOrCreateAssignment() throws RetryLaterException, InterruptedException {
+        // Act as a single process for now, so that the lease covers all slots.
+        CopyContext wholeCopyContext = contextFactory.apply(options.with(next -> {
+            next.assigningMember = next.member;
+            next.member = Member.ONLY;
+        }));
+        SlotAssignment existing = findMatchingAssignment(wholeCopyContext);
+        if (existing != null) {
+            return existing;
+        }
+        LeaseKeeper leaseKeeper = LeaseKeeper.start(wholeCopyContext);
+        try (leaseKeeper) {
+            existing = findMatchingAssignment(
+                    wholeCopyContext); // check again under the lease: another member may just have stored one
+            if (existing != null) {
+                return existing;
+            }
+            // Ends any earlier assignment. Throws if one of its members is still running.
+            leaseKeeper.endAssignment();
+            prepare(wholeCopyContext, leaseKeeper.storedRecord());
+            return new SlotAssigner(source, wholeCopyContext).assign(options.member);
+        }
+    }
+
+    private @Nullable SlotAssignment findMatchingAssignment(CopyContext wholeCopyContext)
+            throws RetryLaterException, InterruptedException {
+        try (TargetNode metadataNode = wholeCopyContext.connectToRecords()) {
+            ServerConnection node = metadataNode.connection();
+            SlotAssignment assignment = SlotAssignment.read(node, wholeCopyContext.metadataKeys());
+            return assignment != null
+                            && !assignment.isEnded()
+                            && assignment.describeMismatch(options.member, options) == null
+                            && inspectedSource.isSourceOf(
+                                    TargetStore.readCopyRecord(node, wholeCopyContext.metadataKeys()))
+                    ? assignment
+                    : null;
+        }
+    }
+}

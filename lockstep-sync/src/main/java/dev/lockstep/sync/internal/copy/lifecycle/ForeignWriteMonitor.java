@@ -1,0 +1,112 @@
+package dev.lockstep.sync.internal.copy.lifecycle;
+
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Records {@link ForeignWrites} if the target gains keys while the copy has nothing to write, which is how it looks once an application has
+ * moved there. Only for the single writer of a whole target. Thread-safe.
+ */
+final class ForeignWriteMonitor implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ForeignWriteMonitor.class);
+    private static final long INTERVAL_MILLIS = 500;
+
+    private final CopyContext context;
+    private final Supplier<List<SyncProgress.Lane>> progress;
+    private final Thread thread = new Thread(this::run, "lockstep-foreign-writes");
+
+    private ForeignWriteMonitor(CopyContext context, Supplier<List<SyncProgress.Lane>> progress) {
+        this.context = context;
+        this.progress = progress;
+    }
+
+    /** @param progress empty while the target may have other writers, as during a cut-over */
+    static ForeignWriteMonitor start(CopyContext context, Supplier<List<SyncProgress.Lane>> progress) {
+        ForeignWriteMonitor monitor = new ForeignWriteMonitor(context, progress);
+        monitor.thread.setDaemon(true);
+        monitor.thread.start();
+        return monitor;
+    }
+
+    private void run() {
+        try {
+            while (!checkIdlePeriod()) {
+                Thread.sleep(INTERVAL_MILLIS);
+            }
+        } catch (InterruptedException e) {
+            // the monitor was closed
+        }
+    }
+
+    /** Watches the target for as long as the copy is idle. Returns whether it has recorded foreign writes. */
+    private boolean checkIdlePeriod() throws InterruptedException {
+        Long work = workIfIdle();
+        if (work == null || !staysIdle(work)) {
+            return false;
+        }
+        try {
+            if (!gainsKeys(work)) {
+                return false;
+            }
+            try (TargetNodes target = context.connect()) {
+                new ForeignWrites(target, context).record();
+            }
+            LOG.warn("Another client is writing to the target. If the application has moved there, end the sync with"
+                    + " lockstep cut-over");
+            return true;
+        } catch (RetryLaterException | OperatorNeededException e) {
+            LOG.debug("Cannot check the target for other writers: {}", e.getMessage());
+            return false;
+        }
+    }
+
+    private boolean gainsKeys(long work) throws RetryLaterException, InterruptedException {
+        try (TargetNodes target = TargetNodes.openWithoutLease(context)) {
+            ForeignWrites writes = new ForeignWrites(target, context);
+            ForeignWrites.Size first = writes.readSize();
+            ForeignWrites.Size latest = first;
+            // A write of the copy reaches the target before it is counted, so the copy must also be idle after a
+            // sample.
+            while (staysIdle(work) && latest.isComparableTo(first)) {
+                if (latest.exceeds(first)) {
+                    return true;
+                }
+                latest = writes.readSize();
+            }
+            return false;
+        }
+    }
+
+    private boolean staysIdle(Long work) throws InterruptedException {
+        Thread.sleep(INTERVAL_MILLIS);
+        return work.equals(workIfIdle());
+    }
+
+    /** The keys and commands copied so far; null unless all shards are live and have nothing to apply. */
+    private @Nullable Long workIfIdle() {
+        List<SyncProgress.Lane> lanes = progress.get();
+        boolean isIdle = !lanes.isEmpty()
+                && lanes.stream()
+                        .allMatch(lane -> lane.phase() == SyncProgress.Phase.LIVE
+                                && lane.lagMillis() == 0
+                                && lane.problem().isEmpty());
+        return isIdle
+                ? lanes.stream().mapToLong(lane -> lane.keys() + lane.units()).sum()
+                : null;
+    }
+
+    @Override
+    public void close() {
+        thread.interrupt();
+    }
+}

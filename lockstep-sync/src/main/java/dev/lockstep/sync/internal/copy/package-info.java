@@ -1,7 +1,0 @@
-/**
- * The life cycle of a copy: startup, and the cut-over that stops the source's writes, verifies the target and hands it to the application.
- */
-@NullMarked
-package dev.lockstep.sync.internal.copy;
-
-import org.jspecify.annotations.NullMarked;

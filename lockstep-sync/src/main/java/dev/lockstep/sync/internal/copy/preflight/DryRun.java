@@ -1,0 +1,323 @@
+package dev.lockstep.sync.internal.copy.preflight;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.ErrorReplyException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.Preflight;
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.server.ServerFacts;
+import dev.lockstep.sync.internal.transfer.server.WriteBlock;
+import dev.lockstep.sync.internal.transfer.source.ChangeDetection;
+import dev.lockstep.sync.internal.transfer.source.PsyncSupport;
+import dev.lockstep.sync.internal.transfer.source.SourceChecks;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.state.CopyRecord;
+import dev.lockstep.sync.internal.transfer.state.MemberKeys;
+import dev.lockstep.sync.internal.transfer.state.Membership;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Shard;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Set;
+import java.util.function.LongSupplier;
+
+/**
+ * The dry run of a copy: runs the checks of a normal start, plus those that would delay a start too much, and reports all findings. It
+ * changes nothing. Confined to one thread.
+ *
+ * <p>A copy works either by PSYNC or "keywise" (key by key, with DUMP and RESTORE). It stores its progress records and its lease, the lock
+ * that excludes other processes, in metadata keys in the target. Copies that share a target have names; a sole copy is unnamed.
+ */
+public final class DryRun {
+
+    private static final long WRITE_RATE_SAMPLE_MILLIS = 1_000;
+    private static final String[] SOURCE_SETTINGS = {"client-output-buffer-limit", SourceChecks.DISKLESS};
+    private static final String[] TARGET_SETTINGS = {
+        "databases",
+        "cluster-databases",
+        "proto-max-bulk-len",
+        "client-query-buffer-limit",
+        "min-replicas-to-write",
+        "stop-writes-on-bgsave-error"
+    };
+
+    private final CopyOptions options;
+    private final ServerAccess source;
+    private final ServerAccess target;
+    private final LongSupplier nanoClock;
+    private final LongSupplier wallClockMillis;
+    private final PreflightRun startChecks;
+
+    public DryRun(
+            ServerAccess source,
+            ServerAccess target,
+            CopyOptions options,
+            LongSupplier nanoClock,
+            LongSupplier wallClockMillis) {
+        this.nanoClock = nanoClock;
+        this.options = options;
+        this.source = source;
+        this.target = target;
+        this.wallClockMillis = wallClockMillis;
+        this.startChecks = new PreflightRun(source, target, options);
+    }
+
+    private MetadataKeys metadataKeys() {
+        return options.selection.metadataKeys();
+    }
+
+    /** Takes a few seconds, unless it waits for a server that is loading or busy. */
+    public Preflight run() throws InterruptedException {
+        try {
+            return new Preflight(CheckRetrier.retry(this::collectFindings, CheckRetrier.WHILE_LOADING_OR_BUSY));
+        } catch (RetryLaterException e) {
+            throw new SyncException("A preflight check failed: " + e.getMessage() + ". Try again", e);
+        }
+    }
+
+    private List<Finding> collectFindings() throws RetryLaterException, InterruptedException {
+        startChecks.requireDistinctDeployments();
+        List<Finding> unserved = TargetProbes.checkAllSlotsServed(target);
+        if (!unserved.isEmpty()) {
+            return unserved; // such a cluster rejects all commands on keys
+        }
+        List<Finding> otherTarget = startChecks.checkPin();
+        if (!otherTarget.isEmpty()) {
+            return otherTarget;
+        }
+        List<NodeAddress> primaries = source.primaries();
+        // Read each side's identity, and the records of copies into it. The target's record counts only if it is from
+        // this source.
+        InspectedDeployment sourceSide = InspectedDeployment.read(
+                source, source.queryEach(primaries, Readiness::readFacts), MetadataKeys.UNNAMED);
+        InspectedDeployment targetSide = InspectedDeployment.read(
+                target, target.queryEach(target.primaries(), Readiness::readFacts), metadataKeys());
+        CopyRecord storedRecord =
+                sourceSide.isSourceOf(targetSide.storedRecord()) ? targetSide.storedRecord() : CopyRecord.EMPTY;
+        PsyncSupport psyncSupport = startChecks.probePsync();
+        CopyMethod method = startChecks.chooseMethod(psyncSupport, storedRecord);
+        // Collect the settings and permissions of all primaries of both sides.
+        List<ServerFacts> sources = source.queryEach(
+                primaries,
+                server -> new ServerInspection(server)
+                        .facts(requiredSourceCommands(method, psyncSupport, server), wallClockMillis, SOURCE_SETTINGS));
+        List<ServerFacts> targets = new ArrayList<>();
+        DeploymentFacts.StoredCopy storedCopy = DeploymentFacts.StoredCopy.NONE;
+        String leaseHolder = null;
+        List<Finding> memberConflicts = List.of();
+
+        for (NodeAddress node : target.primaries()) {
+            try (ServerConnection probe = target.probe(node)) {
+                // The first primary owns slot 0, which has the copy's records and lease.
+                if (targets.isEmpty()) {
+                    leaseHolder = probe.callOrError("GET", new MemberKeys(metadataKeys(), options.member).leaseOwnerKey())
+                            .string();
+                    memberConflicts = memberConflicts(probe, sourceSide.isSourceOf(targetSide.storedRecord()));
+                    storedCopy = storedCopy(probe, storedRecord);
+                }
+                targets.add(new ServerInspection(probe)
+                        .facts(
+                                RequiredCommands.ofTarget(anySlotOf(node), target.isSharded(), metadataKeys()),
+                                wallClockMillis,
+                                TARGET_SETTINGS));
+            }
+        }
+        // In bytes per second; -1 (not measured) for a key-by-key copy, which uses no replication backlog.
+        long writeRate = method.isKeywise() ? -1 : measureWriteRate(primaries);
+        List<Finding> findings = new ArrayList<>(PreflightChecks.all(
+                new DeploymentFacts(sources, targets, target.isSharded(), storedCopy, leaseHolder, writeRate),
+                options,
+                method.isKeywise()));
+        if (method.isKeywise()) {
+            ChangeDetection detection = ChangeDetection.probe(source, primaries);
+            findings.add(method.keywiseWarning(detection));
+            findings.addAll(HotKeyCheck.run(source, primaries, detection, options.selection.withoutMapping()));
+            sources.forEach(server -> findings.addAll(KeywiseChecks.check(server)));
+            findings.addAll(LargeKeyCheck.find(
+                    source,
+                    sources,
+                    options.selection.withoutMapping(),
+                    Runtime.getRuntime().maxMemory()));
+        } else {
+            findings.add(psyncFinding(method, psyncSupport));
+            sources.forEach(server -> SourceChecks.checkSnapshot(server).ifPresent(findings::add));
+        }
+        findings.addAll(memberConflicts);
+        // A cut-over ends a copy and hands the target to the application. It leaves a mark there, which blocks a
+        // restarted copy.
+        List<Finding> conflicts = new ArrayList<>(startChecks.checkCutOverMarks(time -> {}));
+        conflicts.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
+        findings.addAll(conflicts);
+        if (new Preflight(conflicts).isClear()) { // otherwise its advice would mislead
+            CopyOptions wholeCopy = options.with(next -> next.member = Member.ONLY);
+            CopyContext context = new CopyContext(target, "", wholeCopy, warning -> {}, nanoClock, wallClockMillis);
+            findings.addAll(TargetDataCheck.run(source, sourceSide, context, targetSide.storedRecord()));
+        }
+        if (storedRecord.shards().isEmpty() && !options.endsByCutOver) {
+            findings.addAll(SelectionCheck.requireMatch(source, options));
+        }
+        findings.addAll(startChecks.checkMethodAndCutOver(method, sources));
+        if (!options.endsByCutOver) {
+            findings.add(new CutOverChecks(source, target, options).predictCutOver());
+        }
+        if (!WriteBlock.isBlocked(target)) {
+            findings.addAll(TargetProbes.checkRestore(target, metadataKeys()));
+        }
+        findings.addAll(TargetProbes.checkLibraries(source, target, options.selection));
+        findings.addAll(startChecks.findMappingConflicts(method));
+        findings.addAll(ValueCompatibilityCheck.run(options, source, target));
+        findings.addAll(method.isKeywise() ? List.of() : checkSpool(sources));
+        return findings;
+    }
+
+    /** Finds running members (processes that each copy some slots) whose options or source differ from this copy's. */
+    private List<Finding> memberConflicts(ServerConnection records, boolean isSameSource)
+            throws RetryLaterException, InterruptedException {
+        try {
+            String blocker = Membership.findConflict(records, options, isSameSource);
+            return blocker == null ? List.of() : List.of(new Finding(Weight.FAILS, blocker, ""));
+        } catch (ErrorReplyException e) {
+            return List.of(Finding.unchecked(
+                    "Cannot determine whether other sync processes (--member) are copying to the target: "
+                            + e.getMessage(),
+                    ""));
+        }
+    }
+
+    private List<RespCommand> requiredSourceCommands(
+            CopyMethod method, PsyncSupport psyncSupport, ServerConnection probe)
+            throws RetryLaterException, InterruptedException {
+        if (method.isKeywise()) {
+            return KeywiseChecks.requiredCommands(ExpiryQuery.of(probe.facts().version()), source.isSharded());
+        }
+        // Skip the commands that a successful PSYNC probe has already tested, since a server before 7.0 cannot dry-run
+        // them. Also skip PSYNC if it is renamed, as it then has other permissions.
+        Set<String> tried;
+        if (psyncSupport.verdict() == PsyncSupport.Verdict.SUPPORTED) {
+            tried = Set.of("REPLCONF", "PSYNC");
+        } else if (options.psyncName.isRenamed()) {
+            tried = Set.of("PSYNC");
+        } else {
+            tried = Set.of();
+        }
+        return RequiredCommands.ofSource().stream()
+                .filter(command -> !tried.contains(command.name()))
+                .toList();
+    }
+
+    private Finding psyncFinding(CopyMethod method, PsyncSupport psyncSupport) {
+        Finding blocker = method.blockingFinding(metadataKeys());
+        if (blocker != null) {
+            return blocker;
+        }
+        return psyncSupport.verdict() == PsyncSupport.Verdict.SUPPORTED
+                ? new Finding(
+                        Weight.OK,
+                        "The source supports " + options.psyncName + ", so sync will connect as a replica",
+                        "")
+                : Finding.unchecked(
+                        "Sync will use " + options.psyncName + ", but could not check whether the source supports it ("
+                                + psyncSupport.reason() + ")",
+                        "");
+    }
+
+    /**
+     * Describes what an earlier run has stored in the target. Its metadata keys are counted so that they are not mistaken for user data.
+     */
+    private DeploymentFacts.StoredCopy storedCopy(ServerConnection probe, CopyRecord storedRecord)
+            throws RetryLaterException, InterruptedException {
+        Reply existingCount = probe.callOrError(
+                "EXISTS",
+                metadataKeys().recordsKey(),
+                metadataKeys().leaseOwnerKey(),
+                metadataKeys().leaseEpochKey(),
+                metadataKeys().checkpointKey(0),
+                metadataKeys().waitMarkerKey(0));
+        return new DeploymentFacts.StoredCopy(
+                storedRecord.isStarted(), storedRecord.selection(), existingCount.number(0));
+    }
+
+    /** The bytes that the source writes per second. A primary without a backlog does not count them, so its network input stands in. */
+    private long measureWriteRate(List<NodeAddress> primaries) throws RetryLaterException, InterruptedException {
+        List<ServerFacts> before = source.queryEach(primaries, Readiness::readFacts);
+        Thread.sleep(WRITE_RATE_SAMPLE_MILLIS);
+        List<ServerFacts> after = source.queryEach(primaries, Readiness::readFacts);
+        long writeRate = 0;
+        for (int i = 0; i < after.size(); i++) {
+            ServerFacts current = after.get(i);
+            long written = current.number("master_repl_offset") - before.get(i).number("master_repl_offset");
+            boolean hasBacklog = current.number("repl_backlog_active") == 1;
+            writeRate += hasBacklog
+                    ? Math.max(0, written)
+                    : (long) (1024 * Double.parseDouble("0" + current.text("instantaneous_input_kbps")));
+        }
+        return writeRate;
+    }
+
+    /** Checks the spool: the folder in which replication data is buffered until the target has it. */
+    private List<Finding> checkSpool(List<ServerFacts> sources) {
+        Path folder =
+                options.spoolFolder(source.deployment(), target.deployment()).toAbsolutePath();
+        Path nearest = folder;
+        while (nearest != null && !Files.exists(nearest)) {
+            nearest = nearest.getParent();
+        }
+        LongSummaryStatistics sizes = sources.stream()
+                .mapToLong(server -> server.number("used_memory_dataset"))
+                .summaryStatistics();
+        long largestShardBytes = sizes.getMax();
+        long totalBytes = sizes.getSum();
+        List<Finding> findings = new ArrayList<>();
+        try {
+            if (nearest == null || !Files.isDirectory(nearest) || !Files.isWritable(nearest)) {
+                return List.of(new Finding(
+                        Weight.FAILS,
+                        "Cannot use the spool directory " + folder + ": " + nearest + " is not writable",
+                        "Choose another directory with --spool"));
+            }
+            long usableBytes = Files.getFileStore(nearest).getUsableSpace();
+            if (usableBytes < totalBytes) {
+                findings.add(new Finding(
+                        Weight.WARNING,
+                        "The source's data uses " + (totalBytes >> 20)
+                                + " MiB of memory, but the spool directory, where sync buffers snapshots, has only "
+                                + (usableBytes >> 20) + " MiB free: the snapshots may not fit",
+                        "Choose another directory with --spool, or free up disk space"));
+            }
+        } catch (IOException e) {
+            findings.add(Finding.unchecked(
+                    "Cannot determine the free disk space in the spool directory: " + e.getMessage(), ""));
+        }
+        if (largestShardBytes > options.maxSpoolBytes) {
+            findings.add(new Finding(
+                    Weight.WARNING,
+                    "A source shard has " + (largestShardBytes >> 20)
+                            + " MiB of data in memory, but its disk buffer (spool) is limited to "
+                            + (options.maxSpoolBytes >> 20) + " MiB: its snapshot may not fit",
+                    "Increase --spool-size"));
+        }
+        return findings.isEmpty()
+                ? List.of(new Finding(Weight.OK, "The spool directory " + folder + " has enough free space", ""))
+                : findings;
+    }
+
+    private int anySlotOf(NodeAddress primary) {
+        Shard shard = target.shardOf(primary);
+        return shard == null || shard.slots().isEmpty()
+                ? 0
+                : shard.slots().get(0).first();
+    }
+}

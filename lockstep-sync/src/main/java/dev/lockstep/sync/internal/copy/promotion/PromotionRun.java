@@ -1,0 +1,352 @@
+package dev.lockstep.sync.internal.copy.promotion;
+
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.format.internal.key.SlotSets;
+import dev.lockstep.sync.PromotionResult;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copy.copier.SpoolReplay;
+import dev.lockstep.sync.internal.copy.promotion.StandbyState.Pending;
+import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
+import dev.lockstep.sync.internal.transfer.server.DeploymentIdentity;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.state.Canaries;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyMetadata;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.state.CopyRecord;
+import dev.lockstep.sync.internal.transfer.state.CopyRegistry;
+import dev.lockstep.sync.internal.transfer.state.CutOverMark;
+import dev.lockstep.sync.internal.transfer.state.LeaseKeeper;
+import dev.lockstep.sync.internal.transfer.state.MetadataCleanup;
+import dev.lockstep.sync.internal.transfer.state.ShardRecord;
+import dev.lockstep.sync.internal.transfer.state.SlotAssignment;
+import dev.lockstep.sync.internal.transfer.state.TargetStore;
+import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import dev.lockstep.sync.internal.transfer.target.TargetSweep;
+import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** Promotes the target of a copy without the source: drains and fences the copy, marks the target, and restores its expiry times. */
+public final class PromotionRun {
+
+    /* One transaction commits the promotion: it writes the cut-over mark and the StandbyState, and deletes the copy's records. Before
+     * it, the target is an ordinary copy that sync can resume. After it, no sync starts, and a repeated run finds in the StandbyState
+     * what is left to do. So a run may be killed at any point, and a failure of the target only makes it start over. */
+
+    private static final Duration TARGET_OUTAGE_TIMEOUT = Duration.ofMinutes(1);
+    private static final long RETRY_MILLIS = 500;
+    private static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
+
+    /** A later run is hardly a retry. The application may have gone back to the source, which the target does not show. */
+    private static final Duration REPEAT_WINDOW = Duration.ofHours(1);
+
+    /**
+     * @param keys identifies the copy
+     * @param spools the spool directories of processes that have died
+     */
+    public record Options(
+            MetadataKeys keys,
+            boolean isDryRun,
+            boolean acceptsIncomplete,
+            boolean ignoresLiveSource,
+            List<Path> spools) {}
+
+    private final ServerAccess target;
+    private final Options options;
+    private final MetadataKeys keys;
+    private final Supplier<SpoolReplay> newSpoolReplay;
+    private final Consumer<String> progress;
+    private final LongSupplier nanoClock;
+    private final LongSupplier wallClockMillis;
+
+    public PromotionRun(
+            ServerAccess target,
+            Options options,
+            Supplier<SpoolReplay> newSpoolReplay,
+            Consumer<String> progress,
+            LongSupplier nanoClock,
+            LongSupplier wallClockMillis) {
+        this.target = target;
+        this.options = options;
+        this.keys = options.keys();
+        this.newSpoolReplay = newSpoolReplay;
+        this.progress = progress;
+        this.nanoClock = nanoClock;
+        this.wallClockMillis = wallClockMillis;
+    }
+
+    public PromotionResult run() throws InterruptedException {
+        Long firstFailureNanos = null;
+        String lastProblem = "";
+        while (true) {
+            long attemptNanos = nanoClock.getAsLong();
+            String problem;
+            try (TargetNodes primaries = TargetNodes.openWithoutLease(newContext(KeySelection.ALL, false))) {
+                return hasCopy(primaries) ? promote(primaries, firstFailureNanos != null) : resume(primaries);
+            } catch (RetryLaterException e) {
+                problem = String.valueOf(e.getMessage());
+            } catch (OperatorNeededException e) {
+                if (!(e.getCause() instanceof RetryLaterException cause)) {
+                    throw e;
+                }
+                problem = String.valueOf(cause.getMessage());
+            }
+            long nowNanos = nanoClock.getAsLong();
+            if (firstFailureNanos == null || nowNanos - attemptNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
+                firstFailureNanos = nowNanos;
+            } else if (nowNanos - firstFailureNanos > TARGET_OUTAGE_TIMEOUT.toNanos()) {
+                throw new SyncException("Cannot finish promoting the target after retrying for a minute: " + problem
+                        + ". Do not switch the application to the target yet. Run the command again");
+            }
+            if (!problem.equals(lastProblem)) {
+                progress.accept("Waiting for the target: " + problem);
+            }
+            lastProblem = problem;
+            Thread.sleep(RETRY_MILLIS);
+        }
+    }
+
+    private PromotionResult promote(TargetNodes primaries, boolean hasTargetFailed)
+            throws RetryLaterException, InterruptedException {
+        TargetStore store = new TargetStore(primaries);
+        CopyRecord copy = store.readCopyRecord();
+        KeySelection selection = CopyRecord.parseSelection(copy.selection());
+        String source = describeSource(copy, new CopyMetadata(store).read(CopyMetadata.Field.SOURCE));
+        try (CopyProcesses processes = new CopyProcesses(store.connection(), keys, nanoClock, progress);
+                SpoolReplayStep spools = new SpoolReplayStep(options.spools(), newSpoolReplay.get())) {
+            List<String> refusals = checkAndDrain(primaries, processes, spools, hasTargetFailed);
+            StandbyState state = inspect(primaries);
+            Instant promotedAt = null;
+            if (refusals.isEmpty() && !options.isDryRun() && (!isRefused(state) || spools.hasSpools())) {
+                CopyContext context = newContext(selection, true);
+                try (LeaseKeeper lease = LeaseKeeper.start(context)) {
+                    refusals.addAll(spools.apply(context, store.connection(), options.acceptsIncomplete(), progress));
+                    try (TargetNodes writer = context.connect()) { // fences all processes of the copy
+                        state = inspect(writer);
+                        if (refusals.isEmpty() && !isRefused(state)) {
+                            promotedAt = commit(writer, context, source, state);
+                            finish(writer, context, lease, state);
+                        }
+                    }
+                }
+            }
+            if (promotedAt == null && isRefused(state)) {
+                refusals.add(PromotionChecks.refuseIncomplete(options.isDryRun()
+                        && refusals.isEmpty()
+                        && (processes.backlog().isAdvancing() || spools.hasSpools())));
+            }
+            List<String> warnings = PromotionChecks.warnings(target, primaries, selection);
+            warnings.addAll(spools.warnings());
+            return new PromotionResult(
+                    source,
+                    promotedAt,
+                    state.shards(),
+                    countSuspectKeys(store.connection()),
+                    processes.unappliedBytes() + spools.unappliedBytes(),
+                    refusals,
+                    warnings);
+        }
+    }
+
+    /** Has the running processes apply their spools, unless something stands in the way. Returns the refusals. */
+    private List<String> checkAndDrain(
+            TargetNodes primaries, CopyProcesses processes, SpoolReplayStep spools, boolean hasTargetFailed)
+            throws RetryLaterException, InterruptedException {
+        List<String> refusals = new ArrayList<>(PromotionChecks.refuseUnwritableServers(primaries));
+        if (!refusals.isEmpty()) {
+            return refusals;
+        }
+        boolean isSourceAlive = processes.inspect(hasTargetFailed);
+        if (!options.ignoresLiveSource()) {
+            refusals.addAll(
+                    isSourceAlive
+                            ? PromotionChecks.refuseLiveSource(processes)
+                            : PromotionChecks.refuseSilentProcesses(processes));
+        } else if (isSourceAlive && isRefused(inspect(primaries))) { // a drain would abort the arriving snapshot
+            refusals.add("Cannot promote the target: its full copy is incomplete, and the source is"
+                    + " still reachable. Wait for sync to finish the full copy");
+        }
+        if (refusals.isEmpty() && !options.isDryRun()) {
+            processes.drain();
+        }
+        if (refusals.isEmpty()) { // only now, since a process may die in its drain
+            refusals.addAll(spools.open(new TargetStore(primaries).readCopyRecord(), processes));
+        }
+        if (!refusals.isEmpty() || options.isDryRun()) {
+            return refusals;
+        }
+        refusals.addAll(PromotionChecks.refuseUnwritableServers(primaries));
+        if (refusals.isEmpty() && !options.ignoresLiveSource()) {
+            refusals.addAll(PromotionChecks.refuseSilentProcesses(processes));
+        }
+        if (refusals.isEmpty() && !options.acceptsIncomplete()) {
+            refusals.addAll(PromotionChecks.refuseUnappliedSpool(processes));
+        }
+        return refusals;
+    }
+
+    /** Whether the target has a copy that has not been ended. If it has lost the records, any other key of the copy shows that. */
+    private boolean hasCopy(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        ServerConnection node = primaries.recordsConnection();
+        CopyRecord copy = TargetStore.readCopyRecord(node, keys);
+        if (copy.selection() != null || copy.isStarted()) {
+            return true;
+        }
+        // Without its records, the keys of a named copy cannot be told from those of the others.
+        return !keys.isNamed()
+                && CutOverMark.latestOf(keys, CutOverMark.read(node)).isEmpty()
+                && (node.call("EXISTS", keys.leaseEpochKey(), keys.leaseOwnerKey())
+                                        .number(0)
+                                > 0
+                        || Canaries.existAny(primaries));
+    }
+
+    private StandbyState inspect(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        StandbyState state = StandbyState.inspect(primaries);
+        if (!hasCopy(primaries)) {
+            throw new RetryLaterException("a concurrent cut-over has removed the sync's records from the target");
+        }
+        return state;
+    }
+
+    private boolean isRefused(StandbyState state) {
+        return !state.isComplete() && !options.acceptsIncomplete();
+    }
+
+    /** Finishes a promotion that was committed earlier, or only repeats its result. */
+    private PromotionResult resume(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        ServerConnection node = primaries.recordsConnection();
+        CutOverMark mark = CutOverMark.latestOf(keys, CutOverMark.read(node)).orElse(null);
+        if (mark == null) {
+            List<String> others = CopyRegistry.read(node).otherNames(keys);
+            throw new SyncException("The target has no synced copy"
+                    + (keys.isNamed() ? " named '" + keys.name() + "'" : "")
+                    + (others.isEmpty()
+                            ? " to promote: the sync metadata key '" + keys.recordsKey()
+                                    + "' does not exist. Use the same --to and --copy-name as for 'lockstep sync'."
+                                    + " If they already match, the target has lost or evicted that key"
+                            : " to promote. Pass one of these names with --copy-name: " + String.join(", ", others)));
+        }
+        StandbyState state = StandbyState.read(node, keys, mark);
+        if (state == null) {
+            throw new SyncException("There is nothing to promote: a cut-over already ended the sync at " + mark.time());
+        }
+        Instant promotedAt = mark.time();
+        List<String> warnings = PromotionChecks.warnings(target, primaries, mark.selection());
+        List<String> refusals = new ArrayList<>();
+        if (state.pending() == Pending.NONE
+                && wallClockMillis.getAsLong() - mark.time().toEpochMilli() > REPEAT_WINDOW.toMillis()) {
+            refusals.add("The target is not a standby. It was promoted at " + mark.time()
+                    + ", and nothing has been copied to it since");
+            promotedAt = null;
+        } else if (state.pending() == Pending.NONE) {
+            warnings.add("The target was already promoted, and nothing has been copied to it since");
+        } else if (options.isDryRun()) {
+            warnings.add("A promotion began at " + mark.time()
+                    + ", but has not finished. Run this command without --dry-run to finish it");
+            promotedAt = null;
+        } else {
+            progress.accept("Finishing the promotion that began at " + mark.time() + " ...");
+            CopyContext context = newContext(mark.selection(), false);
+            try (LeaseKeeper lease = LeaseKeeper.start(context);
+                    TargetNodes writer = context.connect()) {
+                finish(writer, context, lease, state);
+            }
+        }
+        return new PromotionResult(
+                mark.source(), promotedAt, state.shards(), countSuspectKeys(node), 0, refusals, warnings);
+    }
+
+    private Instant commit(TargetNodes writer, CopyContext context, String source, StandbyState state)
+            throws RetryLaterException, InterruptedException {
+        ServerConnection node = writer.recordsConnection();
+        List<ShardRecord> shards = new TargetStore(writer).readCopyRecord().shards();
+        SlotAssignment assignment = SlotAssignment.read(node, keys);
+        if (assignment != null) { // a killed run may have ended the assignment, and left these
+            node.call(context.lease().membership().deleteLeasesCommand(assignment));
+        }
+        Instant now = Instant.ofEpochSecond(wallClockMillis.getAsLong() / 1_000);
+        CutOverMark mark = new CutOverMark(context.selection(), now, keys.name(), source);
+        node.callInTransaction(
+                mark.writeCommand(shards),
+                state.writeCommand(keys, mark),
+                RespCommand.of("DEL", keys.recordsKey(), keys.slotAssignmentKey()));
+        return now;
+    }
+
+    private void finish(TargetNodes writer, CopyContext context, LeaseKeeper lease, StandbyState state)
+            throws RetryLaterException, InterruptedException {
+        // A failover that lost the mark would let sync resume with expiry times that it does not expect.
+        ReplicaWait.create(writer, context).await();
+        if (state.pending() == Pending.EXPIRY_TIMES) {
+            restoreExpiryTimes(writer, context);
+        }
+        new ValueWriter(writer, context).removeLeftovers(slot -> true);
+        MetadataCleanup.run(writer, context, lease);
+        writer.recordsConnection().call(StandbyState.finishCommand(keys));
+    }
+
+    private void restoreExpiryTimes(TargetNodes writer, CopyContext context)
+            throws RetryLaterException, InterruptedException {
+        progress.accept("Restoring the original TTLs, which sync extended while catching up with the source ...");
+        long[] scanned = {0};
+        TargetKeyScan scan = new TargetSweep(writer, SlotSets.all(), context.selection())
+                .expiryScan((database, key, millis) -> {
+                    scanned[0]++;
+                    return TargetSweep.withoutGrace(database, key, millis);
+                });
+        long lastReportNanos = nanoClock.getAsLong();
+        while (scan.scanNextPage()) {
+            context.lease().throwIfLost();
+            if (nanoClock.getAsLong() - lastReportNanos > REPORT_INTERVAL.toNanos()) {
+                lastReportNanos = nanoClock.getAsLong();
+                progress.accept(String.format(Locale.ROOT, "%,d keys processed ...", scanned[0]));
+            }
+        }
+    }
+
+    private int countSuspectKeys(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return node.call("SMEMBERS", keys.suspectKeysKey()).elements().size();
+    }
+
+    /** @param configuredAddress stored once the copy was live: the seeds in brackets, and the primary's name or "null" */
+    private static String describeSource(CopyRecord copy, @Nullable String configuredAddress) {
+        if (configuredAddress != null) {
+            return configuredAddress.replaceFirst("^\\[(.*)] null$", "$1").replaceFirst("^\\[(.*)] ", "$1#");
+        }
+        DeploymentIdentity source = copy.source();
+        if (source == null) {
+            return "an unknown address";
+        }
+        TreeSet<String> servers = new TreeSet<>(source.servers());
+        return source.mode() == Deployment.Mode.CLUSTER
+                ? "the cluster of node " + servers.first()
+                : String.join(", ", servers);
+    }
+
+    private CopyContext newContext(KeySelection selection, boolean takesOver) {
+        CopyOptions copyOptions = new CopyOptions().with(next -> {
+            next.selection = new KeySelection(selection.databases(), selection.filter(), selection.mapping(), keys);
+            next.promotes = takesOver;
+            next.allowsUnfencedTarget = true; // the copy has been accepted, and only its end is left
+        });
+        return new CopyContext(target, "", copyOptions, progress, nanoClock, wallClockMillis);
+    }
+}

@@ -1,0 +1,92 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import dev.lockstep.format.internal.command.CommandExpiry;
+import dev.lockstep.format.internal.command.ReplicatedCommand;
+import dev.lockstep.format.internal.command.ReplicationUnit;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.transfer.spool.KeyList;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Set;
+
+/**
+ * Lists the keys of a source shard that may have an expiry time in the target. A full copy extends these times by a grace period, and uses
+ * the list to restore them once it has caught up. Confined to one thread.
+ *
+ * <p>Without the list, each shard would have to scan the keys of all others to find its own.
+ */
+final class ExpiringKeys implements AutoCloseable {
+
+    /** The size of the duplicate filter, which keeps a constantly renewed key from being listed over and over. */
+    private static final int MAX_RECENT_KEYS = 2_000;
+
+    private final CopySession session;
+    private final KeyList list;
+    private final BitSet slots;
+    private final Set<DatabaseKey> recent = new HashSet<>();
+
+    ExpiringKeys(CopySession session, KeyList list) {
+        this.session = session;
+        this.list = list;
+        this.slots = session.slots().get();
+    }
+
+    /** Adds a key of the snapshot or of a repair, under its name in the target. */
+    void add(DatabaseKey key) {
+        list.add(key);
+    }
+
+    /** Must receive every command and transaction of the replication stream. */
+    void addFromStream(List<ReplicationUnit> units) {
+        if (!isComplete()) {
+            return;
+        }
+        for (ReplicationUnit unit : units) {
+            for (int i = 0; i < unit.commandCount(); i++) {
+                RespCommand args = unit.command(i);
+                if (ReplicatedCommand.of(args) == ReplicatedCommand.SWAPDB) {
+                    close();
+                } else {
+                    CommandExpiry.keysGivenExpiry(args, unit.database(i)).forEach(this::addIfOwned);
+                }
+            }
+        }
+    }
+
+    private void addIfOwned(DatabaseKey key) {
+        CopyContext context = session.context();
+        // A key that is being imported is still left to the old owner of its slot.
+        if (context.selection().selectsUserKey(key)
+                && key.database() < context.databaseCount()
+                && slots.get(context.selection().sourceSlot(key.bytes()))
+                && recent.add(key)) {
+            list.add(key);
+            if (recent.size() > MAX_RECENT_KEYS) {
+                recent.clear();
+            }
+        }
+    }
+
+    /** Permanently false once the list was discarded, or the shard's slots have changed. */
+    boolean isComplete() {
+        if (list.isComplete() && !slots.equals(session.slots().get())) {
+            close();
+        }
+        return list.isComplete();
+    }
+
+    /** Returns the keys, possibly with duplicates. Check {@link #isComplete} after iterating, since the list may be discarded meanwhile. */
+    Iterator<DatabaseKey> keys() {
+        return list.keys();
+    }
+
+    @Override
+    public void close() {
+        list.close();
+        recent.clear();
+    }
+}

@@ -1,0 +1,329 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import dev.lockstep.format.internal.failure.DivergenceException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
+import dev.lockstep.sync.internal.transfer.proof.KeyChangeNotifier;
+import dev.lockstep.sync.internal.transfer.spool.Generation;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.LongSummaryStatistics;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Copies suspect keys (keys that may differ in the target) from the source again, while the replication stream continues. Confined to one
+ * thread.
+ */
+final class KeyRepair implements KeyChangeNotifier.Listener {
+    /* A key is read at the source, together with the replication offset of that read. The stream is applied up to that offset and held
+     * (paused) there. At that point the value that was read is correct, and overwrites the target's. Keys that were computed from the key
+     * meanwhile are suspect too, and are repaired next.
+     *
+     * The values of a batch have different offsets, and each hold costs round trips. So the stream is held only at the highest offset. A
+     * value is still correct there unless a command after its read has used the key; such a key is read again. That never happens to the
+     * key that has been suspect longest.
+     *
+     * If the stream does not reach the offset, or reaches it under another replication ID, the source has lost those writes. The values are
+     * dropped and read again.
+     *
+     * A key whose slot has moved to another source shard is left to that shard's copy.
+     *
+     * A crash does no harm: a key that is still stored as suspect is read and written again. The write needs no checkpoint, since its slot
+     * has all earlier commands and no later ones. */
+
+    private static final Logger LOG = LoggerFactory.getLogger(KeyRepair.class);
+    private static final long READ_INTERVAL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
+    private static final long SLOW_LINK_WAIT_NANOS = TimeUnit.SECONDS.toNanos(10);
+    private static final int BATCH_KEYS = 2_000;
+
+    private final SuspectKeys suspectKeys;
+    /** The persistent form of {@code suspectKeys} in the target, which survives a restart. */
+    private final SuspectKeyStore store;
+
+    private final SourceReader source;
+    private final ShardRecordWriter recordWriter;
+    private final @Nullable SlotMigrationCoordinator migrations;
+    private final CopyContext context;
+    private final CopySession session;
+    /** Applies the stream to the target. {@code holdAfter} pauses it at an offset, and {@code Long.MAX_VALUE} releases it. */
+    private final StreamApplier applier;
+    /** Decides and tracks the expiry times that a repair writes. */
+    private final CatchUp catchUp;
+    /** The current batch: values that have been read, and wait for the stream to reach {@code holdOffset}. */
+    private final Map<DatabaseKey, SourceReader.Value> pendingValues = new HashMap<>();
+
+    private final List<DatabaseKey> repaired = new ArrayList<>();
+    private final ValueWriter writer;
+    /** Reads source keys by their target names, which differ if the user maps databases or prefixes. */
+    private final KeyTranslator translator;
+
+    private long batchStartNanos;
+    private long lastPersistNanos;
+    private long lastPromptReplyNanos;
+    /** The highest offset of the values, at which the stream is held. */
+    private long holdOffset;
+
+    /** How long the read of the current batch has kept the stream waiting. */
+    private long readNanos;
+
+    /** The end of the backlog that the last slow batch has caused. */
+    private long slowBatchEndOffset = Long.MIN_VALUE;
+
+    /** @param migrations null if the source is not a cluster */
+    KeyRepair(
+            CopySession session,
+            StreamApplier applier,
+            SuspectKeys suspectKeys,
+            CatchUp catchUp,
+            ShardRecordWriter recordWriter,
+            @Nullable SlotMigrationCoordinator migrations) {
+        this.session = session;
+        this.applier = applier;
+        this.catchUp = catchUp;
+        this.suspectKeys = suspectKeys;
+        this.recordWriter = recordWriter;
+        this.migrations = migrations;
+        this.store = session.suspectKeyStore();
+        this.source = session.reader();
+        this.context = session.context();
+        this.writer = new ValueWriter(session.primaries(), context);
+        this.translator = new KeyTranslator(source, context.selection());
+        this.batchStartNanos = context.nowNanos() - READ_INTERVAL_NANOS;
+        this.lastPersistNanos = batchStartNanos;
+        this.lastPromptReplyNanos = batchStartNanos;
+    }
+
+    boolean isDone() {
+        return suspectKeys.isEmpty() && pendingValues.isEmpty();
+    }
+
+    /**
+     * Whether keys await repair that may have expired while a slow batch held up the stream. With true expiry times, their repair would make
+     * them or other keys expire again.
+     */
+    boolean hasKeysFromSlowBatch() {
+        return suspectKeys.consistentOffset() < slowBatchEndOffset;
+    }
+
+    /**
+     * Takes one step: reads the next batch, writes it once the stream has reached the hold offset, or drops it after a timeout.
+     *
+     * @param generation the shard's replication stream, as buffered on disk
+     * @param mayRead whether to begin a batch
+     * @param lagMillis how long the stream needs to reach the offset of a read
+     */
+    void advance(Generation generation, boolean mayRead, long lagMillis)
+            throws RetryLaterException, InterruptedException {
+        Latencies latencies = session.latencies();
+        if (pendingValues.isEmpty()) {
+            int batchSize = latencies.total().scaleBatchSize(BATCH_KEYS);
+            // Add the keys that the final comparison of source and target wants copied again.
+            context.repairRequests()
+                    .take(this::hasSlot, suspectKeys.spareCapacity(batchSize))
+                    .forEach(key -> suspectKeys.add(context.selection().toTargetKey(key)));
+            // With high latency, pause for as long as a batch takes, unless the source is idle. Otherwise the stream
+            // would always be held.
+            long pauseMillis = applier.appliedOffset() < generation.endOffset()
+                    ? 4 * latencies.total().millis()
+                    : 0;
+            if (canAffordRead()
+                    && mayRead
+                    && !suspectKeys.isEmpty()
+                    && context.nowNanos() - batchStartNanos
+                            >= READ_INTERVAL_NANOS + TimeUnit.MILLISECONDS.toNanos(pauseMillis)) {
+                readValues(suspectKeys.oldest(batchSize));
+                readNanos = context.nowNanos() - batchStartNanos;
+            }
+        } else if (applier.hasPassed(holdOffset)) {
+            applier.drain();
+            completeBatch(generation);
+        } else if (context.nowNanos() - batchStartNanos
+                > context.timeout().plusMillis(lagMillis).toNanos()) {
+            discardValues("sync did not catch up with the source's replication offset in time");
+        }
+        if (!repaired.isEmpty()
+                && context.nowNanos() - lastPersistNanos
+                        >= TimeUnit.MILLISECONDS.toNanos(4 * latencies.allowanceMillis())) {
+            persistRepairs();
+        }
+    }
+
+    /**
+     * A read holds up the stream for two round trips. On a link that has just become slow, that would make more keys expire. So it waits
+     * until the frequently renewed keys have got grace.
+     */
+    private boolean canAffordRead() {
+        long delayMillis = session.source().timeline().replyDelayMillis();
+        if (delayMillis == 0) {
+            lastPromptReplyNanos = context.nowNanos();
+            return true;
+        }
+        return context.nowNanos() - lastPromptReplyNanos > SLOW_LINK_WAIT_NANOS
+                && delayMillis < context.timeout().toMillis() / 4;
+    }
+
+    /** Whether this shard's stream currently carries the writes of the slot. */
+    private boolean hasSlot(int sourceSlot) {
+        return migrations == null || migrations.coversSlot(sourceSlot);
+    }
+
+    private void readValues(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
+        batchStartNanos = context.nowNanos();
+        List<DatabaseKey> toRead = new ArrayList<>();
+        List<DatabaseKey> needNoRepair = new ArrayList<>();
+        for (DatabaseKey key : keys) {
+            if (hasSlot(context.selection().sourceSlot(key.bytes()))) {
+                toRead.add(key);
+            } else {
+                needNoRepair.add(key); // its new shard's copy has written it again, or repairs it
+            }
+        }
+        // If the shard's primary reports that it owns or imports the slot, the slot is arriving and has not left. Its
+        // keys stay suspect.
+        if (migrations != null && !needNoRepair.isEmpty()) {
+            BitSet ownedOrImporting = migrations.takeover().readOwnView().ownedOrImporting();
+            needNoRepair.removeIf(
+                    key -> ownedOrImporting.get(context.selection().sourceSlot(key.bytes())));
+        }
+        Set<DatabaseKey> fieldsAlsoMissing = findHashesWithFieldsMissingAtSource(toRead);
+        toRead.removeIf(fieldsAlsoMissing::contains);
+        needNoRepair.addAll(fieldsAlsoMissing);
+        needNoRepair.forEach(suspectKeys::markRepaired);
+        store.remove(needNoRepair);
+        if (toRead.isEmpty()) {
+            return;
+        }
+        try {
+            translator.read(toRead).forEach(value -> pendingValues.put(value.key(), value));
+        } catch (RetryLaterException e) {
+            LOG.info("Cannot read keys from the source to repair them on the target: {}; retrying", e.getMessage());
+            return;
+        } catch (SourceReader.ValueTooLargeException e) {
+            throw new DivergenceException(String.valueOf(e.getMessage()));
+        }
+        LongSummaryStatistics offsets = pendingValues.values().stream()
+                .mapToLong(SourceReader.Value::offset)
+                .summaryStatistics();
+        if (offsets.getMin() < applier.enqueuedOffset()) {
+            discardValues("the values were read at replication offset " + offsets.getMin()
+                    + ", but sync is already at offset " + applier.enqueuedOffset());
+        } else {
+            holdOffset = offsets.getMax();
+            applier.holdAfter(holdOffset);
+            applier.changedKeys().addListener(this);
+        }
+    }
+
+    /**
+     * For some hashes, only certain fields are suspect. Returns the hashes for which the source lacks all of those fields too. They need no
+     * repair: if the fields ever existed, the stream contains their removal.
+     */
+    private Set<DatabaseKey> findHashesWithFieldsMissingAtSource(List<DatabaseKey> keys) throws InterruptedException {
+        List<DatabaseKey> hashes =
+                keys.stream().filter(key -> suspectKeys.fields(key) != null).toList();
+        List<Set<ByteBuffer>> fields = hashes.stream()
+                .map(key -> Objects.requireNonNull(suspectKeys.fields(key)))
+                .toList();
+        try {
+            List<Boolean> areFieldsMissing = source.areFieldsMissing(translator.toSource(hashes), fields);
+            return IntStream.range(0, hashes.size())
+                    .filter(areFieldsMissing::get)
+                    .mapToObj(hashes::get)
+                    .collect(Collectors.toSet());
+        } catch (RetryLaterException e) {
+            return Set.of(); // reading the keys fails in the same way
+        }
+    }
+
+    /** Drops a pending value if the stream uses its key after the offset of the read. The key stays suspect, and is read again. */
+    @Override
+    public void onKeyChanged(int database, byte[] key) {
+        pendingValues.computeIfPresent(
+                DatabaseKey.of(database, key), (same, value) -> isOutdated(value) ? null : value);
+    }
+
+    @Override
+    public void onAllKeysChanged() {
+        pendingValues.values().removeIf(this::isOutdated);
+    }
+
+    private boolean isOutdated(SourceReader.Value value) {
+        return value.offset() < applier.enqueuedOffset();
+    }
+
+    /** Drops the values that were read, and releases the stream. The keys are read again once the copy has caught up. */
+    void suspend() {
+        if (!pendingValues.isEmpty()) {
+            discardValues("sync is lagging");
+        }
+    }
+
+    private void discardValues(String reason) {
+        LOG.info("Postponed copying keys that may differ on the target, because {}; retrying", reason);
+        release();
+    }
+
+    private void release() {
+        pendingValues.clear();
+        applier.changedKeys().removeListener(this);
+        applier.holdAfter(Long.MAX_VALUE);
+    }
+
+    private void completeBatch(Generation generation) throws RetryLaterException, InterruptedException {
+        List<SourceReader.Value> batch = List.copyOf(pendingValues.values());
+        if (!batch.stream()
+                .allMatch(value -> generation.replicationIdAt(value.offset()).equals(value.replicationId()))) {
+            discardValues("the source's replication ID has changed");
+            return;
+        }
+        long writeStartNanos = context.nowNanos();
+        writeValues(batch);
+        long busyMillis = TimeUnit.NANOSECONDS.toMillis(readNanos + context.nowNanos() - writeStartNanos);
+        if (busyMillis > LiveDecision.maxLiveLagMillis(session.latencies())
+                && batch.stream().anyMatch(value -> value.expireAtMillis() >= 0)) {
+            slowBatchEndOffset = generation.endOffset();
+        }
+        for (SourceReader.Value value : batch) {
+            suspectKeys.markRepaired(value.key());
+            repaired.add(value.key());
+        }
+        if (batch.size() > BATCH_KEYS / 2) {
+            batchStartNanos -= READ_INTERVAL_NANOS; // more keys are probably waiting
+        }
+        release();
+    }
+
+    /**
+     * Counts the repair in the shard's progress record, and removes the repaired keys from the stored set. Until then a restart would
+     * repair them again, which does no harm.
+     */
+    private void persistRepairs() throws RetryLaterException, InterruptedException {
+        repaired.removeIf(suspectKeys::contains);
+        recordWriter.write(recordWriter.record().withRepairCounted());
+        store.remove(repaired);
+        repaired.clear();
+        lastPersistNanos = context.nowNanos();
+    }
+
+    private void writeValues(List<SourceReader.Value> batch) throws RetryLaterException, InterruptedException {
+        List<ValueWriter.Value> values = new ArrayList<>();
+        for (SourceReader.Value value : batch) {
+            values.add(new ValueWriter.Value(
+                    value.key(), value.payload(), catchUp.prepareRepair(value.key(), value.expireAtMillis())));
+        }
+        writer.put(values);
+    }
+}

@@ -1,0 +1,288 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.SyncListener;
+import dev.lockstep.sync.internal.copy.copier.CopyEvents;
+import dev.lockstep.sync.internal.copy.copier.CopyThread;
+import dev.lockstep.sync.internal.copy.copier.DrainWait;
+import dev.lockstep.sync.internal.copy.copier.SourceCopier.Backlog;
+import dev.lockstep.sync.internal.copy.copier.SpoolReplay;
+import dev.lockstep.sync.internal.transfer.server.DeploymentIdentity;
+import dev.lockstep.sync.internal.transfer.server.PsyncName;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.source.AbandonmentWatcher;
+import dev.lockstep.sync.internal.transfer.source.PrimaryPolls;
+import dev.lockstep.sync.internal.transfer.source.PsyncSourceFactory;
+import dev.lockstep.sync.internal.transfer.spool.Generation;
+import dev.lockstep.sync.internal.transfer.spool.Spool;
+import dev.lockstep.sync.internal.transfer.spool.SpoolLimits;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyRecord;
+import dev.lockstep.sync.internal.transfer.state.ShardRecord;
+import dev.lockstep.sync.internal.transfer.state.SlotAssignment;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.FileText;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.FileVisitOption;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.function.IntPredicate;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Runs the copies of a dead process on its spools, as that process would have during a promotion's drain. Confined to one thread. */
+public final class PsyncSpoolReplay implements SpoolReplay {
+
+    /** A directory has a folder for each copy, which has one for each shard. */
+    private static final int SEARCH_DEPTH = 2;
+
+    private record ShardSpool(Spool spool, Generation generation, PrimaryPolls.Saved saved) {}
+
+    private final List<Path> directories;
+    private final LongSupplier nanoClock;
+    private final LongSupplier wallClockMillis;
+    private final Map<Integer, ShardSpool> spools = new HashMap<>();
+    private CopyRecord copy = CopyRecord.EMPTY;
+
+    /** @param directories each is the spool directory of a process */
+    public PsyncSpoolReplay(List<Path> directories, LongSupplier nanoClock, LongSupplier wallClockMillis) {
+        this.directories = directories;
+        this.nanoClock = nanoClock;
+        this.wallClockMillis = wallClockMillis;
+    }
+
+    @Override
+    public Found open(CopyRecord stored, IntPredicate isRunning) {
+        copy = stored;
+        List<String> problems = new ArrayList<>();
+        for (Path directory : directories) {
+            try {
+                if (!openAllIn(directory, isRunning)) {
+                    problems.add("There are no buffered writes of this copy in " + directory
+                            + ". Give the directory that sync had as its --spool, which by default is lockstep-spool in"
+                            + " its working directory");
+                }
+            } catch (IOException e) {
+                problems.add("Cannot read the spool directory " + directory + ": " + FileText.describeFailure(e));
+            } catch (UncheckedIOException e) {
+                problems.add("Cannot read the spool directory " + directory + ": "
+                        + FileText.describeWithPath(Objects.requireNonNull(e.getCause())));
+            } catch (OperatorNeededException e) {
+                problems.add(e.reason());
+            }
+        }
+        long bytes = 0;
+        BitSet missingSlots = new BitSet();
+        for (ShardRecord record : stored.shards()) {
+            ShardSpool found = spools.get(record.shardNumber());
+            if (found != null) {
+                bytes += found.generation.endOffset() - record.offset();
+            } else if (!isRunning.test(record.shardNumber())) {
+                missingSlots.or(SlotRange.toSet(record.slots()));
+            }
+        }
+        return new Found(spools.size(), bytes, missingSlots, problems);
+    }
+
+    /** Returns whether the directory has any spool of this copy. */
+    private boolean openAllIn(Path directory, IntPredicate isRunning) throws IOException {
+        if (Files.isRegularFile(directory)) {
+            throw new IOException("it is not a directory");
+        }
+        List<Path> folders;
+        try (Stream<Path> all = Files.walk(directory, SEARCH_DEPTH, FileVisitOption.FOLLOW_LINKS)) {
+            folders = all.toList();
+        }
+        boolean hasSpool = false;
+        for (ShardRecord record : copy.shards()) {
+            for (Path folder : folders) {
+                if (folder.endsWith(PsyncCopier.spoolName(record.shardNumber()))
+                        && Spool.hasFollowed(folder, record.replicationId())) {
+                    hasSpool = true;
+                    if (!isRunning.test(record.shardNumber())) {
+                        openIfFurther(record, folder);
+                    }
+                }
+            }
+        }
+        return hasSpool;
+    }
+
+    /** A process that was restarted with other addresses has left an older spool. */
+    private void openIfFurther(ShardRecord record, Path folder) throws IOException {
+        ShardSpool best = spools.get(record.shardNumber());
+        if (best != null && Files.isSameFile(best.spool.folder(), folder)) {
+            return;
+        }
+        Spool spool = Spool.open(folder, SpoolLimits.of(Long.MAX_VALUE / 2));
+        Spool unused = spool;
+        try {
+            Generation generation = spool.current();
+            if (generation != null
+                    && continuesTarget(record, generation)
+                    && (best == null || generation.endOffset() > best.generation.endOffset())) {
+                PrimaryPolls.Saved saved =
+                        PrimaryPolls.decode(spool.pollsFile().read(), nanoClock, wallClockMillis.getAsLong());
+                spools.put(record.shardNumber(), new ShardSpool(spool, generation, saved));
+                unused = best == null ? null : best.spool;
+            }
+        } finally {
+            if (unused != null) {
+                unused.close();
+            }
+        }
+    }
+
+    /** A new full copy would need the source for its checks. */
+    private static boolean continuesTarget(ShardRecord record, Generation generation) {
+        ResumeDecision decision = ResumeDecision.of(record, ShardReceiver.spoolState(record, generation, null), false);
+        return decision == ResumeDecision.CONTINUE_STREAM || decision == ResumeDecision.RESUME_SNAPSHOT;
+    }
+
+    @Override
+    public Result apply(CopyContext context, @Nullable SlotAssignment assignment, Consumer<String> progress)
+            throws RetryLaterException, InterruptedException {
+        long bytes = 0;
+        String problem = "";
+        for (Member member : assignment == null ? List.of(Member.ONLY) : assignment.members()) {
+            List<ShardRecord> records = copy.shards().stream()
+                    .filter(record -> member.owns(record.shardNumber()))
+                    .toList();
+            if (records.stream().anyMatch(record -> spools.containsKey(record.shardNumber()))) {
+                Result result = drain(
+                        records,
+                        assignment == null ? context : context.asMember(member, assignment.slotsOf(member)),
+                        progress);
+                bytes += result.unappliedBytes();
+                problem = problem.isEmpty() ? result.problem() : problem;
+            }
+        }
+        return new Result(bytes, problem);
+    }
+
+    private Result drain(List<ShardRecord> records, CopyContext context, Consumer<String> progress)
+            throws RetryLaterException, InterruptedException {
+        Map<String, String> versions = new LinkedHashMap<>();
+        SlotCoverage coverage = new SlotCoverage();
+        Map<Integer, BitSet> heldSlots = heldSlots(records);
+        for (ShardRecord record : records) {
+            ShardSpool found = spools.get(record.shardNumber());
+            versions.put(nameOf(record), found == null ? "" : found.saved.serverVersion());
+            coverage.addShard(
+                    record.shardNumber(), nameOf(record), Objects.requireNonNull(heldSlots.get(record.shardNumber())));
+        }
+        context.memory().setShardCount(records.size());
+        context.libraries().expectShards(coverage.shardNames().keySet());
+        List<ShardCopy> copies = new ArrayList<>();
+        try (ServerAccess source = ServerAccess.ofLost(sourceMode(records), versions);
+                AbandonmentWatcher abandonment = AbandonmentWatcher.start(source, "sync", nanoClock)) {
+            PsyncSourceFactory psync = new PsyncSourceFactory(source, PsyncName.DEFAULT, nanoClock, wallClockMillis);
+            try {
+                for (ShardRecord record : records) {
+                    ShardSpool found = spools.remove(record.shardNumber());
+                    if (found != null) {
+                        String name = nameOf(record);
+                        ShardReceiver receiver = new ShardReceiver(psync, name, found.spool, found.saved.polls());
+                        receiver.suspendBeforeStart();
+                        copies.add(new ShardCopy(
+                                record.shardNumber(),
+                                name,
+                                source,
+                                abandonment,
+                                receiver,
+                                context,
+                                new CopyEvents(SyncListener.NONE),
+                                new SnapshotCheckBarrier(),
+                                source.isSharded() ? coverage : null));
+                    }
+                }
+                copies.forEach(ShardCopy::start);
+                Backlog left = DrainWait.await(backlogOf(copies), () -> backlogOf(copies), nanoClock, progress);
+                return new Result(left.bytes(), left.isDrained() ? "" : describeStall(copies));
+            } finally {
+                CopyThread.stopAll(copies, context.timeout());
+                ShardCopy.releaseAll(copies);
+            }
+        }
+    }
+
+    private static String nameOf(ShardRecord record) {
+        return Integer.toString(record.shardNumber());
+    }
+
+    /**
+     * After a migration, the records of both shards list a slot for a while. Exactly one must go on listing it. Either choice is safe, but
+     * only the new shard can apply further writes to it.
+     */
+    private Map<Integer, BitSet> heldSlots(List<ShardRecord> records) {
+        Map<Integer, BitSet> slotsByShard = new HashMap<>();
+        BitSet taken = new BitSet();
+        for (boolean onlyKept : List.of(true, false)) {
+            for (ShardRecord record : records) {
+                BitSet slots = SlotRange.toSet(record.slots());
+                slots.andNot(taken);
+                if (onlyKept) {
+                    ShardSpool found = spools.get(record.shardNumber());
+                    slots.and(
+                            found == null
+                                    ? new BitSet()
+                                    : found.saved.polls().slots().stayingSlots());
+                }
+                taken.or(slots);
+                slotsByShard
+                        .computeIfAbsent(record.shardNumber(), number -> new BitSet())
+                        .or(slots);
+            }
+        }
+        return slotsByShard;
+    }
+
+    /** Records of format 1 do not name it. */
+    private Deployment.Mode sourceMode(List<ShardRecord> records) {
+        DeploymentIdentity source = copy.source();
+        if (source != null) {
+            return source.mode();
+        }
+        return records.size() > 1 ? Deployment.Mode.CLUSTER : Deployment.Mode.STANDALONE;
+    }
+
+    private static Backlog backlogOf(List<ShardCopy> copies) {
+        return copies.stream().map(ShardCopy::backlog).reduce(Backlog.NONE, Backlog::plus);
+    }
+
+    private static String describeStall(List<ShardCopy> copies) {
+        ShardCopy stalled = copies.stream()
+                .filter(each -> !each.backlog().isDrained())
+                .max(Comparator.comparingLong(each -> each.backlog().bytes()))
+                .orElse(copies.get(0));
+        try {
+            stalled.throwIfFailed();
+            String problem = stalled.progress().problem();
+            return "source shard " + stalled.shard() + " makes no progress"
+                    + (problem.isEmpty() ? "" : " (" + problem + ")");
+        } catch (SyncException e) {
+            return String.valueOf(e.getMessage());
+        }
+    }
+
+    @Override
+    public void close() {
+        spools.values().forEach(found -> found.spool.close());
+        spools.clear();
+    }
+}

@@ -1,0 +1,83 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import dev.lockstep.format.internal.command.CommandStream;
+import dev.lockstep.format.internal.command.ReplicatedCommand;
+import dev.lockstep.format.internal.command.ReplicationUnit;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.key.KeyHashSet;
+import dev.lockstep.sync.internal.transfer.source.SlotHistory;
+import dev.lockstep.sync.internal.transfer.spool.Generation;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds the keys that a shard's stream uses again after it has deleted them, by reading ahead in its spool. It covers only the time between
+ * the last poll that found a slot stable, and the first that found it leaving. Confined to one thread.
+ */
+final class ReusedKeys {
+
+    private final Generation generation;
+    private final SlotHistory slots;
+    private final Supplier<KeyHashSet> newKeySet;
+    private final Map<DatabaseKey, Long> lastUseOffsets = new HashMap<>();
+    private KeyHashSet deleted;
+    private @Nullable CommandStream stream;
+    private long offset = -1;
+
+    ReusedKeys(Generation generation, SlotHistory slots, Supplier<KeyHashSet> newKeySet) {
+        this.generation = generation;
+        this.slots = slots;
+        this.newKeySet = newKeySet;
+        this.deleted = newKeySet.get();
+    }
+
+    /** Reads from a unit up to an offset, and returns whether the spool reaches that far. Units must come in stream order. */
+    boolean readAhead(ReplicationUnit from, long endOffset) throws IOException, InterruptedException {
+        CommandStream ahead = stream;
+        if (ahead == null || offset < from.endOffset()) {
+            ahead = new CommandStream(
+                    generation.stream(), from.endOffset(), from.databaseAfter(), CommandStream.MAX_BULK_BYTES);
+            stream = ahead;
+            lastUseOffsets.clear();
+            deleted = newKeySet.get();
+            append(from);
+        }
+        while (offset < endOffset) {
+            ReplicationUnit unit = ahead.next(0);
+            if (unit == null) {
+                return false;
+            }
+            append(unit);
+        }
+        return true;
+    }
+
+    private void append(ReplicationUnit unit) {
+        offset = unit.endOffset();
+        for (int i = 0; i < unit.commandCount(); i++) {
+            RespCommand args = unit.command(i);
+            ReplicatedCommand command = ReplicatedCommand.of(args);
+            // A key that a module's command has created is found by its next deletion.
+            for (int index :
+                    command == null ? new int[0] : command.keyPositions().indexesOrEmpty(args)) {
+                if (slots.migrationAt(args.slot(index), offset) == null) {
+                    continue;
+                }
+                if (deleted.contains(unit.database(i), args.view(index))) {
+                    lastUseOffsets.put(DatabaseKey.of(unit.database(i), args.bytes(index)), offset);
+                } else if (ReplicatedCommand.isDelete(args)) {
+                    deleted.add(unit.database(i), args.view(index));
+                }
+            }
+        }
+    }
+
+    /** Whether a command that has been read uses the key after its deletion at this offset. */
+    boolean isUsedAfter(DatabaseKey key, long deletionOffset) {
+        return lastUseOffsets.getOrDefault(key, deletionOffset) > deletionOffset;
+    }
+}

@@ -1,0 +1,302 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.key.KeyHashSet;
+import dev.lockstep.format.internal.rdb.ModuleData;
+import dev.lockstep.format.internal.rdb.RdbSplitter;
+import dev.lockstep.sync.internal.copy.copier.PreexistingKeys;
+import dev.lockstep.sync.internal.transfer.apply.FunctionLibraries;
+import dev.lockstep.sync.internal.transfer.apply.SharedLibraries;
+import dev.lockstep.sync.internal.transfer.apply.SnapshotCopier;
+import dev.lockstep.sync.internal.transfer.apply.SnapshotInspector;
+import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
+import dev.lockstep.sync.internal.transfer.spool.Generation;
+import dev.lockstep.sync.internal.transfer.spool.KeyList;
+import dev.lockstep.sync.internal.transfer.spool.SnapshotFile;
+import dev.lockstep.sync.internal.transfer.spool.StreamStart;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.ShardRecord;
+import dev.lockstep.sync.internal.transfer.target.TargetRefusedException;
+import dev.lockstep.sync.internal.transfer.target.TargetSweep;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.KeySlot;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Its position is saved in the shard's
+ * progress record in the target, so that an interrupted copy can resume. Confined to one thread.
+ *
+ * <p>The snapshot is read from a {@code Generation}: a snapshot buffered on disk, with the replication stream that follows it. Expiry times
+ * are postponed, so that no key expires in the target before the stream can renew it. This class lists the expiring keys, so that their
+ * true times can be restored later.
+ */
+final class ShardFullCopy implements AutoCloseable {
+
+    private static final long CHECKPOINT_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(2);
+
+    private final Generation generation;
+    private final CopySession session;
+    private final CopyContext context;
+    private final ExpiringKeys expiringKeys;
+    private PreexistingKeys.@Nullable Request preexistingRequest;
+    private boolean listsExpiringKeys;
+
+    ShardFullCopy(CopySession session, Generation generation) {
+        this.session = session;
+        this.generation = generation;
+        this.context = session.context();
+        this.expiringKeys = new ExpiringKeys(session, generation.newKeyList("expiring"));
+    }
+
+    /**
+     * Requests a list of the keys that the target already has in the shard's slots. Call it before waiting for the other shards, so that
+     * one scan of the target serves them all.
+     */
+    void requestPreexistingKeys() {
+        preexistingRequest = context.preexistingKeys().request(session.slots().get(), generation.newKeyList("former"));
+    }
+
+    /** Records in the target that a new full copy has begun. The snapshot must have passed the {@link SnapshotChecks}. */
+    void begin(ShardRecordWriter recordWriter, SuspectKeys suspectKeys)
+            throws RetryLaterException, InterruptedException, IOException {
+        // With --existing wipe, the target is emptied only now, just before the first write.
+        context.pendingWipe().runIfPending(session.primaries());
+        session.evictions().recordBaseline();
+        StreamStart origin = generation.origin();
+        // The zeros are the stream's selected database, the position in the snapshot, and the count of key repairs.
+        ShardRecord initialRecord = new ShardRecord(
+                session.shardNumber(),
+                context.newCopyId(),
+                ShardRecord.Phase.COPY,
+                origin.replicationId(),
+                origin.offset(),
+                0,
+                0,
+                0,
+                generation.id(),
+                SlotRange.of(session.slots().get()),
+                RdbSplitter.factsOf(Objects.requireNonNull(generation.snapshot()))
+                        .slotImports());
+        // Canaries are markers that later reveal data loss in the target.
+        session.store().watchCanaries(initialRecord).write();
+        recordWriter.write(initialRecord);
+        // A full copy overwrites everything, so no key is suspected of differing any more.
+        suspectKeys.clear();
+        SuspectKeyStore suspectKeyStore = session.suspectKeyStore();
+        suspectKeyStore.remove(suspectKeyStore.read());
+        session.replicaWait().await();
+    }
+
+    /**
+     * Copies the snapshot, starting at the position saved in the shard's record, and then sets the record's phase to CATCH_UP.
+     *
+     * @param ownSlots the slots whose keys are copied; null if the source is not a cluster
+     * @param sweptSlots the slots in which the target must have no other keys than the snapshot's
+     */
+    void run(ShardRecordWriter recordWriter, @Nullable BitSet ownSlots, BitSet sweptSlots)
+            throws RetryLaterException, InterruptedException, IOException {
+        ShardRecord record = recordWriter.record();
+        session.progress().setPhase(record.phase());
+        SnapshotFile snapshot = generation.snapshot();
+        if (snapshot == null) {
+            throw new IllegalStateException(
+                    "Internal error: the snapshot was discarded before it was copied to" + " the target");
+        }
+        // Delete the partly built large values of an earlier attempt.
+        new ValueWriter(session.primaries(), context)
+                .removeLeftovers(session.slots().get()::get);
+        SnapshotCopier copier = new SnapshotCopier(
+                snapshot,
+                session.primaries(),
+                context.targetFormat(),
+                context.databaseCount(),
+                context.selection(),
+                context.allowedLosses(),
+                context.warnings());
+        TargetSweep sweep = new TargetSweep(session.primaries(), sweptSlots, context.selection());
+        KeyList preexisting = preexistingKeys(sweptSlots);
+        // An empty target will have no keys to remove.
+        boolean isTargetEmpty =
+                (preexisting != null && preexisting.isComplete()) ? preexisting.isEmpty() : sweep.isKnownEmpty();
+        copier.setLargeValueLocks(context::largeValueLock);
+        copier.setMayOverwrite(!isTargetEmpty);
+        // List the expiring keys only if exactly the shard's current slots are copied. A source that is not a cluster
+        // (ownSlots is null) needs no list: one scan of the target finds its expiring keys.
+        listsExpiringKeys = session.slots().get().equals(ownSlots);
+        Observer observer = new Observer(
+                copier, snapshot, recordWriter, ownSlots, isTargetEmpty ? null : context.newBoundedKeySet());
+        copyFrom(copier, snapshot, record.snapshotPosition(), observer);
+        copier.facts()
+                .skippedModuleTypes()
+                .forEach(type -> context.warnings().accept(ModuleData.notCopiedWarning(type)));
+        session.progress().onSnapshotProgress(snapshot.length(), snapshot.length(), copier.keysRead());
+        KeyHashSet snapshotKeys = observer.snapshotKeys;
+        if (snapshotKeys != null) {
+            deleteAllExcept(snapshotKeys, sweep, preexisting);
+            // If the keys' hashes do not fit into memory at once, each partition needs its own pass.
+            while (snapshotKeys.nextPartition()) {
+                new SnapshotInspector(snapshot).forEach(observer::collect);
+                deleteAllExcept(snapshotKeys, sweep, preexisting);
+            }
+        }
+        if (preexistingRequest != null) {
+            preexistingRequest.close();
+        }
+        // Remove the target's function libraries that no shard has, unless others may have loaded them: another
+        // application, another copy, or another process (member) of this copy.
+        if (!context.selection().sharesTarget() && context.options().member.isOnly()) {
+            context.libraries()
+                    .onSnapshotCopied(
+                            session.shardNumber(),
+                            observer.libraries,
+                            session.primaries().connections());
+        }
+        int database = copier.facts().streamDatabase();
+        recordWriter.writeDurably(record.withSnapshotPosition(0)
+                .withPosition(record.replicationId(), record.offset(), database)
+                .withPhase(ShardRecord.Phase.CATCH_UP));
+    }
+
+    /** The keys that the target had in these slots before this copy; null if they were not listed. */
+    private @Nullable KeyList preexistingKeys(BitSet slots) throws RetryLaterException, InterruptedException {
+        return preexistingRequest == null || !preexistingRequest.isFor(slots)
+                ? null
+                : preexistingRequest.await(session.primaries(), () -> session.checkHealth(generation));
+    }
+
+    private static void deleteAllExcept(KeyHashSet snapshotKeys, TargetSweep sweep, @Nullable KeyList preexisting)
+            throws RetryLaterException, InterruptedException {
+        if (preexisting != null) {
+            sweep.deleteAllExcept(snapshotKeys, preexisting);
+        } else {
+            sweep.deleteAllExcept(snapshotKeys);
+        }
+    }
+
+    /**
+     * Returns the list of the snapshot's expiring keys. If {@code run} has not filled it, it is closed first, which marks it as incomplete.
+     */
+    ExpiringKeys expiringKeys() {
+        if (!listsExpiringKeys) {
+            expiringKeys.close();
+        }
+        return expiringKeys;
+    }
+
+    @Override
+    public void close() {
+        expiringKeys.close();
+        if (preexistingRequest != null) {
+            preexistingRequest.close();
+        }
+    }
+
+    private void copyFrom(SnapshotCopier copier, SnapshotFile snapshot, long resumePosition, Observer observer)
+            throws RetryLaterException, InterruptedException, IOException {
+        try {
+            copier.run(resumePosition, observer);
+        } catch (TargetRefusedException e) {
+            throw new OperatorNeededException(
+                    "The snapshot cannot be copied at "
+                            + new SnapshotInspector(snapshot)
+                                    .describeErrorAt(e.position(), String.valueOf(e.getMessage())),
+                    e);
+        } catch (OperatorNeededException e) {
+            throw session.discardSnapshot(generation, e);
+        }
+    }
+
+    /** Collects the keys and libraries of the snapshot, and records how far it has been copied. */
+    private final class Observer implements SnapshotCopier.Callbacks {
+        private final SnapshotCopier copier;
+        private final SnapshotFile snapshot;
+        private final ShardRecordWriter recordWriter;
+        private final @Nullable BitSet ownSlots;
+        private final @Nullable KeyHashSet snapshotKeys;
+        private final Set<@Nullable String> libraries = new HashSet<>();
+        private long lastCheckpointNanos = context.nowNanos();
+        private long reportedBytes;
+
+        Observer(
+                SnapshotCopier copier,
+                SnapshotFile snapshot,
+                ShardRecordWriter recordWriter,
+                @Nullable BitSet ownSlots,
+                @Nullable KeyHashSet snapshotKeys) {
+            this.copier = copier;
+            this.snapshot = snapshot;
+            this.recordWriter = recordWriter;
+            this.ownSlots = ownSlots;
+            this.snapshotKeys = snapshotKeys;
+        }
+
+        @Override
+        public boolean acceptKey(int database, ByteBuffer key) {
+            boolean isCopied = collect(database, key.duplicate());
+            if (isCopied && listsExpiringKeys && copier.currentKeyExpires()) {
+                DatabaseKey atTarget = context.selection().toTargetKey(new DatabaseKey(database, key));
+                if (!atTarget.isMetadataKey()) {
+                    expiringKeys.add(atTarget);
+                }
+            }
+            return isCopied;
+        }
+
+        /** Returns whether the key is in a copied slot. If so, remembers it as a key that must not be deleted from the target. */
+        private boolean collect(int database, ByteBuffer key) {
+            // Leftover keys of a slot that the shard does not own are not its data.
+            boolean isInOwnSlot = ownSlots == null || ownSlots.get(KeySlot.of(key));
+            if (isInOwnSlot && snapshotKeys != null) {
+                DatabaseKey atTarget = context.selection().toTargetKey(new DatabaseKey(database, key));
+                snapshotKeys.add(atTarget.database(), atTarget.name());
+            }
+            return isInOwnSlot;
+        }
+
+        @Override
+        public void onLibrary(byte @Nullable [] code) throws RetryLaterException, InterruptedException {
+            libraries.add(code == null ? null : FunctionLibraries.parseName(new String(code, StandardCharsets.UTF_8)));
+            if (code != null) {
+                // In a shared target, this throws rather than replace a different library of the same name that this
+                // copy did not load.
+                SharedLibraries.claimLibrary(session.primaries(), code);
+            }
+        }
+
+        /** A large value is received whole before it is sent, and either link may be the slow one. So each counts for half. */
+        @Override
+        public void onValueRead(long start, long position) {
+            report((start + position) / 2);
+        }
+
+        @Override
+        public void onValueSent(long start, long end, double fraction) {
+            report(start + (long) ((end - start) * (1 + fraction) / 2));
+        }
+
+        private void report(long position) {
+            reportedBytes = Math.max(reportedBytes, position);
+            session.progress().onSnapshotProgress(reportedBytes, snapshot.length(), copier.keysRead());
+        }
+
+        @Override
+        public void onAcknowledged(long position) throws RetryLaterException, InterruptedException {
+            session.checkHealth(generation);
+            report(position);
+            if (context.nowNanos() - lastCheckpointNanos > CHECKPOINT_INTERVAL_NANOS) {
+                recordWriter.writeDurably(recordWriter.record().withSnapshotPosition(position));
+                lastCheckpointNanos = context.nowNanos();
+            }
+        }
+    }
+}

@@ -1,0 +1,213 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.server.SlotView;
+import dev.lockstep.sync.internal.transfer.source.SourceNodes;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.TargetStore;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Supervises the copies of a Redis Cluster's shards, on its own thread. It starts a copy for each new shard, and removes the copies of
+ * shards that have left.
+ *
+ * <p>When a slot migrates, the old owner's commands must reach the target before the new owner's. If the copies can no longer establish
+ * that order, this class deletes their progress records in the target, waits until no slot moves, and restarts all of them from new
+ * snapshots.
+ *
+ * <p>If several processes (members) share the copy, it considers only this member's slots.
+ */
+final class ShardSupervisor {
+
+    private static final Logger LOG = LoggerFactory.getLogger(ShardSupervisor.class);
+    private static final long POLL_MILLIS = 300;
+    private static final long STABLE_NANOS = TimeUnit.SECONDS.toNanos(3);
+
+    private final PsyncCopier copier;
+    private final ServerAccess source;
+    private final CopyContext context;
+    private final SourceNodes nodes;
+    private final Thread thread;
+    private volatile @Nullable RuntimeException failure;
+
+    ShardSupervisor(PsyncCopier copier, ServerAccess source, CopyContext context) {
+        this.source = source;
+        this.copier = copier;
+        this.context = context;
+        this.nodes = new SourceNodes(
+                source,
+                ServerAccess.READER_CLIENT_NAME,
+                context.timeout(),
+                context.selection().assignedSlots());
+        this.thread = new Thread(this::watch, "lockstep-source-watch");
+        thread.setDaemon(true);
+    }
+
+    void start() {
+        thread.start();
+    }
+
+    private void watch() {
+        try (nodes) {
+            while (true) {
+                Thread.sleep(POLL_MILLIS);
+                Message orderLostReason = copier.orderLostReason();
+                if (orderLostReason != null) {
+                    startOver(orderLostReason);
+                }
+                // The initial snapshots wait at a barrier until all shards are ready. Polling lets it open even if no
+                // shard is waiting.
+                copier.pollBarrier();
+                startNewShards();
+                retireEmptyShards();
+            }
+        } catch (InterruptedException e) {
+            LOG.debug("Sync has stopped watching the shards of the source");
+        } catch (RuntimeException e) {
+            failure = e;
+        }
+    }
+
+    /**
+     * Starts a copy for each new shard that owns or imports slots. A node without slots is ignored, since it may be about to become a
+     * replica.
+     */
+    private void startNewShards() throws InterruptedException {
+        List<Shard> shards = copier.shards();
+        if (shards.stream().allMatch(copier::isCopying)) {
+            return;
+        }
+        // Finding a shard that only imports slots takes a query to that shard. A sole process always queries. A member
+        // copies only a few shards, so it queries the others only while one of its own slots is migrating.
+        boolean mayBeImporting = context.options().member.isOnly();
+        for (Shard shard : shards) {
+            mayBeImporting = mayBeImporting || (!shard.slots().isEmpty() && hasMovingSlots(shard));
+        }
+        for (Shard shard : shards) {
+            if (!copier.isCopying(shard) && (!shard.slots().isEmpty() || (mayBeImporting && hasMovingSlots(shard)))) {
+                copier.addShard(shard);
+            }
+        }
+    }
+
+    private boolean hasMovingSlots(Shard shard) throws InterruptedException {
+        SourceNodes.SlotsAtPosition view = readSlots(shard.name());
+        return view != null && !view.slots().isStable();
+    }
+
+    /**
+     * Reads a shard's slots and replication offset from its primary. On failure, drops the connections, which reopen on demand, and returns
+     * null.
+     */
+    private SourceNodes.@Nullable SlotsAtPosition readSlots(String shard) throws InterruptedException {
+        try {
+            return nodes.readSlots(shard);
+        } catch (RetryLaterException | SlotsMovedException e) {
+            LOG.debug("Cannot query source shard {}: {}", shard, e.getMessage());
+            nodes.close();
+            return null;
+        }
+    }
+
+    /** Whether the shard has none of this member's slots any more, and all its writes have been applied to the target. */
+    private boolean hasOnlyOtherMembersSlots(ShardCopy copy) throws InterruptedException {
+        SourceNodes.SlotsAtPosition view = context.options().member.isOnly() ? null : readSlots(copy.shard());
+        return view != null
+                && view.slots().ownedOrImporting().isEmpty()
+                && copier.awaitDrained(copy, view.position().offset(), TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
+    }
+
+    /** Removes the copies of shards that gave away all their slots and left, or that have only the slots of other members. */
+    private void retireEmptyShards() throws InterruptedException {
+        for (ShardCopy copy : copier.copiesWithoutSlots()) {
+            if (source.shard(copy.shard()) != null && !hasOnlyOtherMembersSlots(copy)) {
+                continue;
+            }
+            try (TargetNodes primaries = context.connect()) {
+                copy.stopNow();
+                new TargetStore(primaries).deleteShardRecord(copy.number());
+                copier.remove(copy);
+            } catch (RetryLaterException e) {
+                LOG.info(
+                        "Cannot delete the sync metadata of source shard {} from the target: {}; retrying",
+                        copy.number(),
+                        e.getMessage());
+            }
+        }
+    }
+
+    private void startOver(Message reason) throws InterruptedException {
+        LOG.warn("Starting a new full copy of all source shards: {}", reason);
+        copier.stopAll();
+        copier.reportBlocked(Message.of("sync.copy.starting-over", reason));
+        while (!deleteRecords() || !slotsAreStable()) {
+            Thread.sleep(POLL_MILLIS);
+        }
+        copier.restartAll();
+    }
+
+    /** Returns false if the target cannot be reached now. */
+    private boolean deleteRecords() throws InterruptedException {
+        try (TargetNodes primaries = context.connect()) {
+            new TargetStore(primaries).deleteAllShardRecords();
+            return true;
+        } catch (RetryLaterException e) {
+            LOG.info("Cannot delete the sync metadata from the target: {}; retrying", e.getMessage());
+            return false;
+        }
+    }
+
+    /** Whether no slot has moved for a while, and each primary agrees with the topology. */
+    private boolean slotsAreStable() throws InterruptedException {
+        try {
+            for (long startNanos = context.nowNanos();
+                    context.nowNanos() - startNanos < STABLE_NANOS;
+                    Thread.sleep(POLL_MILLIS)) {
+                for (Shard shard : copier.shards()) {
+                    if (shard.slots().isEmpty() && !context.options().member.isOnly()) {
+                        continue;
+                    }
+                    SlotView view = nodes.readSlots(shard.name()).slots();
+                    if (!view.isStable()
+                            || !view.owned().equals(SlotRange.toSet(shard.slots()))
+                            || nodes.isImportingAtomically(shard.name())) {
+                        copier.reportBlocked(Message.of("sync.slots.migrating-before-new-copy", shard.name()));
+                        return false;
+                    }
+                }
+            }
+            return true;
+        } catch (RetryLaterException | SlotsMovedException e) {
+            copier.reportBlocked(Message.from(e));
+            nodes.close();
+            return false;
+        }
+    }
+
+    /** @throws RuntimeException the failure that ended the supervisor's thread */
+    void throwIfFailed() {
+        RuntimeException reason = failure;
+        if (reason != null) {
+            throw reason;
+        }
+    }
+
+    void stop() {
+        thread.interrupt();
+        try {
+            thread.join(context.timeout().toMillis());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

@@ -1,0 +1,166 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.command.ReplicatedCommand;
+import dev.lockstep.format.internal.command.ReplicationUnit;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.transfer.server.SlotView;
+import dev.lockstep.sync.internal.transfer.source.SourceNodes;
+import dev.lockstep.topology.Message;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+
+/**
+ * Keeps the writes to a migrating slot in order while a Redis Cluster is copied. Each source shard's replication stream is applied by its
+ * own thread. When a key moves from shard A to shard B, A's stream deletes it and B's stream restores it. If B's thread ran ahead, A's
+ * deletion would remove the key from the target. So B's gate blocks B's units (commands or transactions) on that slot until A's earlier
+ * commands have been applied. Confined to one thread.
+ *
+ * <p>A slot's <em>owner</em> is the shard that serves it in the cluster right now. Its <em>holder</em> is the shard from whose stream the
+ * copy currently takes the slot's writes. The holder lags behind the owner: B becomes the holder only when the migration is complete and
+ * A's commands have been applied.
+ */
+final class SlotGate {
+
+    private static final long LONG_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private final int shardNumber;
+    /** The holder of each slot, shared by the threads of all shards. */
+    private final SlotCoverage coverage;
+
+    private final KeySelection selection;
+    private final SourceNodes nodes;
+    private final LongSupplier nanoClock;
+    /** Waits for the threads of other shards, and makes this shard the holder of the slots that have migrated to it. */
+    private final SlotTakeover takeover;
+
+    private final Supplier<Latencies> latencies;
+    private final ShardReceiver receiver;
+
+    SlotGate(CopySession session, SlotCoverage coverage, SourceNodes nodes, SlotTakeover takeover) {
+        this.shardNumber = session.shardNumber();
+        this.coverage = coverage;
+        this.selection = session.context().selection();
+        this.nodes = nodes;
+        this.nanoClock = session.context()::nowNanos;
+        this.takeover = takeover;
+
+        this.latencies = session::latencies;
+        this.receiver = session.source();
+    }
+
+    /**
+     * Whether a unit can bypass the gate: it has no flush, and each of its keys is in a slot that this shard holds or that this process
+     * does not copy.
+     */
+    boolean usesOnlyOwnSlots(ReplicationUnit unit) {
+        for (int i = 0; i < unit.commandCount(); i++) {
+            ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
+            if (command != null && !usesOnlyOwnSlots(command, unit.command(i))) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private boolean usesOnlyOwnSlots(ReplicatedCommand command, RespCommand args) {
+        if (isFlush(command)) {
+            return false;
+        }
+        for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
+            int slot = args.slot(keyIndex);
+            if (coverage.holder(slot) != shardNumber && selection.hasSourceSlot(slot)) {
+                return false;
+            }
+        }
+        return true;
+    }
+
+    private static boolean isFlush(ReplicatedCommand command) {
+        return command == ReplicatedCommand.FLUSHALL
+                || command == ReplicatedCommand.FLUSHDB
+                || command == ReplicatedCommand.SFLUSH
+                || command == ReplicatedCommand.CLUSTER_FLUSHSLOT;
+    }
+
+    /**
+     * Waits until a unit that cannot bypass the gate may be applied.
+     *
+     * @return false if the unit must be skipped
+     * @throws SlotsMovedException if the unit's order relative to the other streams is unknown, which forces a new full copy
+     */
+    boolean awaitAdmission(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
+        Set<Integer> slots = new HashSet<>();
+        boolean onlyDeletes = true;
+        for (int i = 0; i < unit.commandCount(); i++) {
+            RespCommand args = unit.command(i);
+            ReplicatedCommand command = ReplicatedCommand.of(args);
+            if (command == null) {
+                continue;
+            }
+            // A flush empties the slots that the shard owned when it ran. These are known only if no slot is moving,
+            // and the shard holds exactly the slots that it owns.
+            if (isFlush(command) && !MovedSlotDecision.mayFlush(ownView(), coverage.slots(shardNumber))) {
+                throw new SlotsMovedException(Message.of("sync.slots.flushed", coverage.shardName(shardNumber)));
+            }
+            onlyDeletes &= ReplicatedCommand.isDelete(args);
+            for (int keyIndex : command.keyPositions().indexesOrEmpty(args)) {
+                slots.add(args.slot(keyIndex));
+            }
+        }
+        slots.removeIf(slot -> !selection.hasSourceSlot(slot));
+        // A unit that only deletes keys, in slots that another shard has taken over from this shard, has three
+        // outcomes.
+        // SKIP: it comes after the takeover, and only cleans up keys that were left behind.
+        // ORDER_UNKNOWN: it had been applied before the takeover, and is being replayed because the target lost that
+        // write. By now it could delete the new holder's keys.
+        // Null: a slot is migrating back, so the unit is treated like any other.
+        MovedSlotDecision removal =
+                onlyDeletes && slots.stream().allMatch(slot -> coverage.hasTransferred(shardNumber, slot))
+                        ? MovedSlotDecision.ofRemoval(
+                                ownView(), slots, unit.endOffset(), coverage.lastTransferOffset(shardNumber))
+                        : null;
+        if (removal == MovedSlotDecision.ORDER_UNKNOWN) {
+            throw new SlotsMovedException(Message.of("sync.slots.deletes-lost"));
+        }
+        if (removal == MovedSlotDecision.SKIP) {
+            return false;
+        }
+        // For the slots that other shards hold, wait until their threads have applied their streams up to their
+        // primaries' current offsets.
+        slots.removeIf(slot -> coverage.holder(slot) == shardNumber);
+        takeover.awaitOrder(slots, unit.endOffset());
+        return receiver.isSuspended() || !isStaleRestore(unit);
+    }
+
+    private SlotView ownView() throws RetryLaterException, InterruptedException {
+        return receiver.isSuspended() ? coverage.views(shardNumber).lastKnown().slots() : takeover.readOwnView();
+    }
+
+    /**
+     * Whether the unit imports a key that the slot's holder still has. Such a RESTORE-ASKING comes from a migration that failed halfway,
+     * and its value is stale.
+     */
+    private boolean isStaleRestore(ReplicationUnit unit) throws RetryLaterException, InterruptedException {
+        if (unit.commandCount() != 1 || ReplicatedCommand.of(unit.command(0)) != ReplicatedCommand.RESTORE_ASKING) {
+            return false;
+        }
+        RespCommand args = unit.command(0);
+        int holder = coverage.holder(args.slot(1));
+        return holder != shardNumber
+                && holder != SlotCoverage.NO_HOLDER
+                && nodes.hasKey(coverage.shardName(holder), unit.database(0), args.bytes(1));
+    }
+
+    /** Whether a wait that ends now took over a second longer than network latency explains, so that the copy now lags. */
+    boolean hasWaitedLong(long startNanos) {
+        return nanoClock.getAsLong() - startNanos
+                > LONG_WAIT_NANOS
+                        + TimeUnit.MILLISECONDS.toNanos(latencies.get().allowanceMillis());
+    }
+}

@@ -1,0 +1,303 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.failure.SlotsMovedException;
+import dev.lockstep.format.internal.rdb.RdbSplitter;
+import dev.lockstep.sync.internal.transfer.apply.ApplyPlanner;
+import dev.lockstep.sync.internal.transfer.server.SlotView;
+import dev.lockstep.sync.internal.transfer.source.SourceNodes;
+import dev.lockstep.sync.internal.transfer.spool.Generation;
+import dev.lockstep.sync.internal.transfer.spool.SnapshotFile;
+import dev.lockstep.sync.internal.transfer.state.ShardRecord;
+import dev.lockstep.topology.Message;
+import java.io.IOException;
+import java.util.BitSet;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Wires one source shard's copy to the classes that keep writes in order while slots migrate: the old owner's commands must reach the
+ * target before the new owner's. It implements their callbacks, and keeps health checks and progress reports going while the copy waits for
+ * another shard. Confined to one thread.
+ *
+ * <p>"Grace" is the extension of expiry times that a lagging copy writes, and removes once it has caught up.
+ */
+final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
+
+    private static final long FINAL_BYTES_TIMEOUT_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private final CopySession session;
+    private final ShardRecordWriter recordWriter;
+    /**
+     * Shared by all shards: each copy's applied offset, and each slot's holder (the shard from whose stream the slot's writes are taken).
+     */
+    private final SlotCoverage coverage;
+    /** Waits for a slot's previous holder, and then makes this shard the holder. */
+    private final SlotTakeover takeover;
+    /** Blocks this shard's commands on slots that another shard still holds. */
+    private final SlotGate slotGate;
+
+    private final SourceNodes nodes;
+    private final SuspectKeys suspectKeys;
+    private final BooleanSupplier isStopped;
+    // Null until set: the generation (the buffered snapshot and stream) once the copy has resumed, and the others once
+    // it applies the stream.
+    private @Nullable Generation generation;
+    private @Nullable StreamApplier applier;
+    private @Nullable ApplyPlanner planner;
+    private @Nullable CatchUp catchUp;
+    private @Nullable AtomicMigrationFilter filter;
+
+    /** When no end of the stream was last known to be missing. */
+    private long lastCompleteNanos;
+
+    SlotMigrationCoordinator(
+            CopySession session,
+            ShardRecordWriter recordWriter,
+            SlotCoverage coverage,
+            SourceNodes nodes,
+            SuspectKeys suspectKeys,
+            BooleanSupplier isStopped) {
+        this.session = session;
+        this.recordWriter = recordWriter;
+        this.coverage = coverage;
+        this.isStopped = isStopped;
+        this.nodes = nodes;
+        this.suspectKeys = suspectKeys;
+        this.lastCompleteNanos = session.context().nowNanos();
+        this.takeover = new SlotTakeover(session.shardNumber(), coverage, nodes, session.context()::nowNanos, this);
+        this.slotGate = new SlotGate(session, coverage, nodes, takeover);
+    }
+
+    SlotGate slotGate() {
+        return slotGate;
+    }
+
+    SlotTakeover takeover() {
+        return takeover;
+    }
+
+    /** Creates the filter for the stream from the record's offset on. */
+    AtomicMigrationFilter newFilter() {
+        Generation current = Objects.requireNonNull(generation);
+        filter = new AtomicMigrationFilter(
+                session,
+                recordWriter,
+                current,
+                coverage,
+                nodes,
+                takeover,
+                new SlotExports(session, current, coverage, nodes, suspectKeys, this));
+        return filter;
+    }
+
+    /** Call it after {@link #newFilter}. */
+    MovedKeyFilter newMovedKeyFilter() {
+        return new MovedKeyFilter(
+                session,
+                Objects.requireNonNull(generation),
+                coverage,
+                suspectKeys,
+                Objects.requireNonNull(filter)::hasUnmarkedCleanups);
+    }
+
+    /**
+     * As {@link SlotTakeover#reconcile}.
+     *
+     * @throws SlotsMovedException if the shard has dissolved before its whole stream arrived
+     */
+    boolean reconcile() throws RetryLaterException, InterruptedException {
+        Objects.requireNonNull(filter).checkVersion();
+        boolean isSettled = takeover.reconcile(Objects.requireNonNull(applier).enqueuedOffset());
+        long nowNanos = session.context().nowNanos();
+        if (withFinalMarker(receivedOffset())
+                        >= coverage.views(session.shardNumber()).finalOffset()
+                || session.slots().get().isEmpty()) {
+            lastCompleteNanos = nowNanos;
+        } else if (nowNanos - lastCompleteNanos > FINAL_BYTES_TIMEOUT_NANOS) {
+            throw new SlotsMovedException(
+                    Message.of("sync.slots.last-slot-left", coverage.shardName(session.shardNumber())));
+        }
+        return isSettled;
+    }
+
+    /** The replicas of a dissolving Redis shard may disconnect just before its last marker, which changes no data. */
+    private long withFinalMarker(long offset) throws RetryLaterException {
+        int markerBytes = filter == null ? 0 : filter.successMarkerBytes();
+        return markerBytes > 0
+                        && offset + markerBytes
+                                == coverage.views(session.shardNumber()).finalOffset()
+                ? offset + markerBytes
+                : offset;
+    }
+
+    boolean coversSlot(int slot) {
+        return coverage.holder(slot) == session.shardNumber();
+    }
+
+    /** Whether no other shard's copy writes the keys that this one has written in a slot. */
+    boolean isOnlyWriterOf(int slot) {
+        return session.source().polls().slots().isStaying(slot)
+                && !coverage.hasTransferred(session.shardNumber(), slot);
+    }
+
+    /** Whether another shard's copy has taken a slot over, and with it the removal of any grace from its keys. */
+    boolean hasHandedOver(int slot) {
+        return !coversSlot(slot) && !session.source().polls().slots().isStaying(slot);
+    }
+
+    void setGeneration(Generation generation) throws IOException, InterruptedException {
+        this.generation = generation;
+        IncomingKeys.Start start = resumePoint(null);
+        coverage.importLog(session.shardNumber()).open(generation, recordWriter.record(), start.database());
+        boolean isNewShard = recordWriter.phase() == ShardRecord.Phase.COPY
+                && session.slots().get().isEmpty();
+        coverage.setResumePoint(session.shardNumber(), isNewShard ? null : start);
+    }
+
+    /** Lets the other shards' copies read this shard's spool from the offset in its record. */
+    void publishResumePoint() throws IOException, InterruptedException {
+        coverage.setResumePoint(session.shardNumber(), resumePoint(null));
+    }
+
+    private IncomingKeys.Start resumePoint(@Nullable SnapshotFile withSnapshot)
+            throws IOException, InterruptedException {
+        Generation current = Objects.requireNonNull(generation);
+        ShardRecord record = recordWriter.record();
+        SnapshotFile snapshot = record.phase() == ShardRecord.Phase.COPY ? current.snapshot() : null;
+        int database = snapshot == null
+                ? record.database()
+                : RdbSplitter.factsOf(snapshot).streamDatabase();
+        return new IncomingKeys.Start(current, record.offset(), database, withSnapshot);
+    }
+
+    /**
+     * The slots of a new shard's snapshot.
+     *
+     * @param copied those whose keys are copied
+     * @param replaced those in which the target must have no other keys
+     */
+    record SnapshotSlots(BitSet copied, BitSet replaced) {}
+
+    /** Waits until the snapshot of a new shard may be copied. */
+    SnapshotSlots prepareNewShard() throws RetryLaterException, InterruptedException, IOException {
+        Generation current = Objects.requireNonNull(generation);
+        SlotView view = takeover.readOwnView();
+        ImportLog imports = takeover.readImportsSinceSnapshot(current);
+        // The snapshot lacks the keys that have moved since, and the target has them from their former shard.
+        BitSet replaced = (BitSet) view.owned().clone();
+        imports.restoredSlots().stream()
+                .filter(slot -> coverage.holder(slot) != SlotCoverage.NO_HOLDER)
+                .forEach(replaced::clear);
+        coverage.setSnapshotSlots(session.shardNumber(), replaced);
+        if (imports.hasCompletedImportUpTo(takeover.ownPosition().offset())) {
+            Message reason = Message.of("sync.slots.imported-since-snapshot");
+            session.source().abandon(current, reason.toString());
+            throw new RetryLaterException(reason);
+        }
+        coverage.setResumePoint(session.shardNumber(), resumePoint(current.snapshot()));
+        takeover.awaitOtherShards(view);
+        return new SnapshotSlots(view.ownedOrImporting(), replaced);
+    }
+
+    /** As {@link SlotCoverage#setSynced}. */
+    void publishSynced(@Nullable Long streamNanos, boolean hasEnded) {
+        coverage.setSynced(session.shardNumber(), streamNanos, hasEnded);
+    }
+
+    /** As {@link SlotCoverage#syncedNanosOfSlots}. */
+    @Nullable
+    Long syncedNanosOfSlots(long streamNanos) {
+        return coverage.syncedNanosOfSlots(session.shardNumber(), streamNanos);
+    }
+
+    void setStream(StreamApplier applier, ApplyPlanner planner, CatchUp catchUp) {
+        this.catchUp = catchUp;
+        this.applier = applier;
+        this.planner = planner;
+    }
+
+    @Override
+    public void onWaiting() throws RetryLaterException, InterruptedException {
+        checkHealth();
+        if (applier != null) {
+            // The awaited shard may need the right to exceed the shared memory limit for a large command.
+            applier.releaseOverLimit();
+        }
+    }
+
+    @Override
+    public void checkHealth() throws RetryLaterException, InterruptedException {
+        if (isStopped.getAsBoolean()) {
+            throw new RetryLaterException(Message.of("sync.copy.stopping"));
+        }
+        session.checkHealth(generation);
+        publishProgress();
+        if (applier != null && generation != null) {
+            // The lag grows while the copy waits.
+            session.progress()
+                    .onStreamProgress(
+                            applier.consistentOffset(),
+                            applier.appliedOffset(),
+                            generation.endOffset(),
+                            applier.unitCount());
+        }
+    }
+
+    /** Shows this copy's progress to the copies of the other shards. */
+    void publishProgress() throws RetryLaterException, InterruptedException {
+        if (applier != null) {
+            applier.awaitSuspectKeysStored(); // a shard that takes slots over reads them
+            // The last argument: unless the copy is live (caught up), its expiry times may have grace.
+            coverage.setAppliedOffset(
+                    session.shardNumber(), withFinalMarker(applier.appliedOffset()), !recordWriter.isLive());
+        }
+    }
+
+    @Override
+    public void applyQueued() throws RetryLaterException, InterruptedException {
+        Objects.requireNonNull(applier).drain();
+        checkHealth();
+    }
+
+    @Override
+    public boolean isSuspended() {
+        return session.source().isSuspended();
+    }
+
+    @Override
+    public long receivedOffset() {
+        return generation == null ? -1 : generation.endOffset();
+    }
+
+    @Override
+    public boolean delaysExpiry() {
+        return planner == null || planner.delaysExpiry();
+    }
+
+    /** Adds the slots to the shard's progress record in the target, and schedules the removal of any grace from their keys. */
+    @Override
+    public void onSlotsGained(BitSet slots, boolean mayHaveGrace) throws RetryLaterException, InterruptedException {
+        if (applier != null) {
+            // The migration may not have written these keys again, so they stay suspect.
+            SuspectKeyStore store = session.suspectKeyStore();
+            KeySelection selection = session.context().selection();
+            store.readOfAllShards().stream()
+                    .filter(key -> selection.selectsUserKey(key) && slots.get(selection.sourceSlot(key.bytes())))
+                    .forEach(suspectKeys::add);
+            store.persist(suspectKeys);
+        }
+        recordWriter.addSlots(slots, mayHaveGrace);
+        if (mayHaveGrace && catchUp != null) {
+            catchUp.restoreTimesAgain();
+        }
+    }
+
+    @Override
+    public void onKeysInherited() throws RetryLaterException, InterruptedException {
+        Objects.requireNonNull(catchUp).onKeysInherited();
+    }
+}

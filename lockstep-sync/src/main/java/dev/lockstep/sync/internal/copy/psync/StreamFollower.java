@@ -1,0 +1,317 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import dev.lockstep.format.internal.command.AllowedLosses;
+import dev.lockstep.format.internal.command.CommandAdapter;
+import dev.lockstep.format.internal.command.CommandStream;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.rdb.RdbFormat;
+import dev.lockstep.sync.internal.transfer.apply.ApplyPlanner;
+import dev.lockstep.sync.internal.transfer.source.PrimaryTimeline;
+import dev.lockstep.sync.internal.transfer.spool.Generation;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyMetadata;
+import dev.lockstep.sync.internal.transfer.state.ShardRecord;
+import dev.lockstep.sync.internal.transfer.target.LargeCommandBudget;
+import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.topology.Message;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.OptionalLong;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The main loop that keeps the target up to date with one source shard, once the shard's snapshot has been copied. Confined to one thread.
+ *
+ * <p>Each iteration applies a part of the replication stream, measures the lag, and stores the offset from which a restart can resume.
+ *
+ * <p>While the copy lags, the target could expire a key that the source has renewed. So {@code CatchUp} extends expiry times during a lag,
+ * and restores them afterwards. Keys that may still differ are called suspect, and are repaired (copied again). After that the copy is
+ * live. The current step of this sequence is the stage; the phase is a coarser form of it that is stored in the target.
+ */
+final class StreamFollower {
+
+    private static final long RECONCILE_INTERVAL_NANOS = TimeUnit.SECONDS.toNanos(1);
+    private static final Duration MAX_REPAIR_LAG = Duration.ofSeconds(1);
+    private static final int MAX_TRANSACTION_COMMANDS = 2_048;
+
+    /** Receives the follower's state changes, and tells it when to stop. */
+    interface Owner {
+        boolean isStopped();
+
+        /** Called at once, on an event loop, if a transaction failed and its effect is unknown. */
+        void onDiverged(String reason);
+
+        /** Called repeatedly while the target has caught up, and no key is known to differ. */
+        void onCaughtUp();
+
+        /** Called repeatedly with the reason why the copy does not become live; empty if there is none. */
+        void onStalled(Message reason);
+
+        /**
+         * Called repeatedly.
+         *
+         * @param remainingBytes what cannot be applied without the source; empty until reception is suspended, and all else is applied
+         *     and recorded
+         */
+        void setDrained(OptionalLong remainingBytes);
+    }
+
+    private final CopySession session;
+    private final CopyContext context;
+    /** Stores the shard's progress record (phase and resume offset) in the target. */
+    private final ShardRecordWriter recordWriter;
+
+    private final Generation generation;
+    /** Coordinates with the other shards' copies when slots move between source shards. */
+    private final @Nullable SlotMigrationCoordinator migrations;
+
+    private final Owner owner;
+    private final PrimaryTimeline timeline;
+    private final CopyMetadata metadata;
+    private @Nullable Long writtenSyncedNanos;
+
+    /**
+     * @param generation the shard's snapshot and replication stream, buffered on disk
+     * @param migrations null if the source is not a cluster
+     */
+    StreamFollower(
+            CopySession session,
+            ShardRecordWriter recordWriter,
+            Generation generation,
+            @Nullable SlotMigrationCoordinator migrations,
+            Owner owner) {
+        this.session = session;
+        this.context = session.context();
+        this.recordWriter = recordWriter;
+        this.generation = generation;
+        this.migrations = migrations;
+        this.owner = owner;
+        this.timeline = session.source().timeline();
+        this.metadata = new CopyMetadata(session.store(), session.shardNumber());
+    }
+
+    /**
+     * Follows the stream until the owner stops it.
+     *
+     * @param suspectKeys includes the keys from before a reconnect
+     * @param expiringKeys lists the keys whose extended expiry times must be restored
+     * @param flushGuard stops a flush from a source server that the application no longer uses
+     */
+    void run(SuspectKeys suspectKeys, ExpiringKeys expiringKeys, FlushGuard flushGuard)
+            throws RetryLaterException, InterruptedException, IOException {
+        ShardRecord record = recordWriter.record();
+        generation.releaseSnapshot();
+        session.progress().onStreamStart(record.offset(), record.phase() == ShardRecord.Phase.CATCH_UP);
+        ApplyQueue<TargetNode> queue = new ApplyQueue<>(
+                record.offset(),
+                session.primaries().roundTripTime().scaleBatchSize(MAX_TRANSACTION_COMMANDS),
+                session.primaries()::nodeOf);
+        // A checkpoint is the offset that one target slot has applied. The queue skips that slot's earlier commands.
+        session.store().readCheckpoints(record).forEach(queue::restoreCheckpoint);
+        suspectKeys.setAppliedOffset(record.offset());
+        // In phase CATCH_UP, right after a full copy, all expiry times are still extended, so no key can have expired
+        // in the target.
+        suspectKeys.restore(
+                session.suspectKeyStore().read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
+        session.reader().measureRoundTripTime();
+        // Marks a key as suspect if it expired in the target before a write reached it.
+        LateWriteDetector lateWrites = new LateWriteDetector(session, suspectKeys);
+        ApplyPlanner planner = new ApplyPlanner(
+                new CommandAdapter(
+                        context.targetCapabilities(),
+                        context.targetFormat(),
+                        new AllowedLosses(context.allowedLosses(), context.warnings())),
+                context.selection(),
+                context.wallClockMillis(),
+                offset -> timeline.partAt(offset, generation.arrivals()));
+        // The keys that permit this process to write must not be moved by a replicated SWAPDB.
+        planner.keepInDatabaseZero(context.fence()::keys);
+        if (session.reader().isRedisBefore7()) {
+            planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.SOURCE);
+        } else if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
+            planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.TARGET_ONLY);
+        }
+        CatchUp catchUp = new CatchUp(recordWriter, planner, lateWrites, expiringKeys, session, generation, migrations);
+        CommandStream stream = new CommandStream(
+                generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK_BYTES);
+        LargeCommandBudget.Reservation reservation =
+                context.memory().largeCommands().newReservation();
+        StreamApplier applier = new StreamApplier(
+                session,
+                stream,
+                reservation,
+                record,
+                planner,
+                new TransactionSender(session, queue, record.copyId(), suspectKeys, lateWrites, owner::onDiverged),
+                suspectKeys,
+                lateWrites,
+                catchUp,
+                flushGuard,
+                migrations);
+        if (migrations != null) {
+            migrations.setStream(applier, planner, catchUp);
+            migrations.publishResumePoint();
+        }
+        try (reservation) {
+            follow(applier, catchUp, suspectKeys, lateWrites);
+        }
+        // A cut-over checks the phase after the stop, when a ping that is left unapplied must not count as lag.
+        session.progress().setMaxLiveLag(Long.MAX_VALUE);
+        applier.drain();
+        applier.awaitSuspectKeysStored();
+    }
+
+    private void follow(StreamApplier applier, CatchUp catchUp, SuspectKeys suspectKeys, LateWriteDetector lateWrites)
+            throws RetryLaterException, InterruptedException, IOException {
+        // The offset that the target's replicas have confirmed, and that therefore survives a failover of the target.
+        DurableOffset durable =
+                new DurableOffset(session.replicaWait(), recordWriter.record().offset(), context.nowNanos());
+        KeyRepair repair = new KeyRepair(session, applier, suspectKeys, catchUp, recordWriter, migrations);
+        StallDetector stallDetector =
+                new StallDetector(generation.endOffset() - applier.appliedOffset(), context.nowNanos());
+        // Whether this shard's stream covers exactly the slots that the shard owns, with no import in progress.
+        boolean slotsSettled = migrations == null;
+        boolean lossGuardArmed = false;
+        boolean isDrained = false;
+        // These measure how long an offset takes from received to applied, and from applied to repaired.
+        ApplyDelayTracker applyDelay = new ApplyDelayTracker(generation.endOffset(), context::nowNanos);
+        ApplyDelayTracker repairDelay =
+                new ApplyDelayTracker(generation.endOffset(), context::nowNanos, MAX_REPAIR_LAG);
+        while (!owner.isStopped()) {
+            // Once the copy is live, a source that loses its data must not empty the target.
+            if (catchUp.isLive() && !lossGuardArmed) {
+                session.armLossGuard();
+                lossGuardArmed = true;
+                writeSyncedAt(Math.min(durable.offset(), suspectKeys.consistentOffset()));
+            }
+            Latencies latencies = session.latencies();
+            session.progress().setMaxLiveLag(LiveDecision.maxLiveLagMillis(latencies));
+            // After a restart, the stored phase LIVE only describes the earlier process, so it is not reported until
+            // the stream arrives.
+            ShardRecord.Phase phase = recordWriter.isLive() && !catchUp.isLive() && !suspectKeys.isEmpty()
+                    ? ShardRecord.Phase.BEHIND
+                    : recordWriter.phase();
+            if (phase != ShardRecord.Phase.LIVE || session.source().isStreaming()) {
+                session.progress().setPhase(phase);
+            }
+            lateWrites.onProgress(
+                    timeline.lastSampleUpTo(applier.appliedOffset()), catchUp.stage() == LiveDecision.Stage.DELAYING);
+            // The scan would miss the keys of a slot that is being imported.
+            if (slotsSettled && lateWrites.expiries().isScanPageDue()) {
+                applier.drain();
+                lateWrites.expiries().scanNextPage();
+            }
+            boolean isSuspended = session.source().isSuspended();
+            applier.applyAvailable(catchUp.mayWaitForStream());
+            boolean hasStreamEnded = isSuspended && applier.hasAppliedAll();
+            session.checkHealth(generation);
+            if (migrations != null) {
+                migrations.publishProgress();
+                // reconcile() takes over the slots that have moved to this shard, and returns whether the slots are
+                // settled.
+                if (!isSuspended && migrations.takeover().isReconcileDue(RECONCILE_INTERVAL_NANOS)) {
+                    slotsSettled = migrations.reconcile();
+                }
+            }
+            suspectKeys.setAppliedOffset(applier.appliedOffset());
+            long lagMillis = session.progress()
+                    .onStreamProgress(
+                            suspectKeys.consistentOffset(),
+                            applier.appliedOffset(),
+                            generation.endOffset(),
+                            applier.unitCount());
+            // The allowance is the delay that network latency explains, and in a cluster a deletion's wait for a poll.
+            boolean isKeepingUp = applyDelay.isKeepingUp(
+                    applier.appliedOffset(),
+                    generation.endOffset(),
+                    latencies.allowanceMillis()
+                            + (migrations == null ? 0 : session.source().pollIntervalMillis()));
+            LiveDecision.StreamStatus stream = new LiveDecision.StreamStatus(
+                    session.source().isStreaming(),
+                    lagMillis,
+                    isKeepingUp,
+                    slotsSettled && !catchUp.isAwaitingMigrations(),
+                    repair.hasKeysFromSlowBatch(),
+                    latencies);
+            long backlogBytes = generation.endOffset() - applier.appliedOffset();
+            owner.onStalled(stallDetector.stallReason(
+                    new StallDetector.State(
+                            catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos(), applier.waitReason()),
+                    context.nowNanos()));
+            catchUp.advance(applier, stream, hasStreamEnded);
+            // New keys may become suspect all the time. So prompt repairs are enough to go live.
+            boolean repairKeepsUp = false;
+            if (LiveDecision.mayRepair(catchUp.stage())) {
+                repair.advance(generation, /* mayRead= */ true, lagMillis);
+                repairKeepsUp = !repair.isDone()
+                        && repairDelay.isKeepingUp(
+                                suspectKeys.consistentOffset(),
+                                applier.appliedOffset(),
+                                2 * latencies.allowanceMillis());
+            } else if (LiveDecision.mayRepairWithGrace(catchUp.stage(), stream)) {
+                repair.advance(generation, /* mayRead= */ isKeepingUp, lagMillis);
+            } else {
+                repair.suspend();
+                if (!repair.isDone()) {
+                    catchUp.onRepairsPostponed(suspectKeys.size());
+                }
+            }
+            if (LiveDecision.shouldGoLive(catchUp.stage(), repair.isDone(), repairKeepsUp)) {
+                catchUp.goLive();
+                owner.onCaughtUp();
+            }
+            // Store the offset that the replicas have confirmed as the resume point, and free the buffered stream
+            // before it.
+            if (durable.poll(applier.appliedOffset(), context.nowNanos())) {
+                applier.awaitSuspectKeysStored();
+                long syncedOffset = Math.min(durable.offset(), suspectKeys.consistentOffset());
+                writeSyncedAt(syncedOffset);
+                timeline.release(syncedOffset);
+                recordWriter.write(recordWriter
+                        .record()
+                        .withPosition(
+                                generation.replicationIdAt(durable.offset()),
+                                durable.offset(),
+                                applier.databaseAt(durable.offset())));
+                if (migrations != null) {
+                    migrations.publishResumePoint();
+                }
+                generation.release(durable.offset());
+            }
+            if (migrations != null) {
+                migrations.publishSynced(
+                        timeline.completeBeforeNanos(
+                                generation, Math.min(durable.offset(), suspectKeys.consistentOffset())),
+                        hasStreamEnded);
+            }
+            isDrained =
+                    hasStreamEnded && durable.offset() == applier.appliedOffset() && !catchUp.isRestoringKnownKeys();
+            if (isDrained) {
+                writeSyncedAt(suspectKeys.consistentOffset()); // an idle source moves its offset only every 10 s
+            }
+            // The spool may also end with a part of a command, which does not count.
+            owner.setDrained(
+                    isDrained ? OptionalLong.of(applier.needsSource() ? backlogBytes : 0) : OptionalLong.empty());
+        }
+        if (isDrained) {
+            writeSyncedAt(suspectKeys.consistentOffset()); // another shard may have finished since
+            metadata.awaitWrites();
+        }
+    }
+
+    /** Stores up to when the target has all writes, for the next process, which counts its downtime as lag, and for a promotion. */
+    private void writeSyncedAt(long offset) {
+        Long nanos = timeline.completeBeforeNanos(generation, offset);
+        if (nanos != null && migrations != null) {
+            nanos = migrations.syncedNanosOfSlots(nanos);
+        }
+        if (nanos != null && !nanos.equals(writtenSyncedNanos)) {
+            writtenSyncedNanos = nanos;
+            long ageMillis = TimeUnit.NANOSECONDS.toMillis(context.nowNanos() - nanos) + 1; // rounded up
+            metadata.writeAsync(
+                    CopyMetadata.Field.SYNCED,
+                    Long.toString(context.wallClockMillis().getAsLong() - ageMillis));
+        }
+    }
+}

@@ -1,0 +1,86 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+
+/** An upper bound of the clocks by which the target's primaries expire keys. Confined to one thread. */
+final class TargetClock {
+
+    private static final long REFRESH_MILLIS = 5_000;
+
+    /** Covers the rounding of both clocks. */
+    private static final long MARGIN_MILLIS = 2;
+
+    private static final RespCommand TIME = RespCommand.of("TIME");
+
+    private final CopyContext context;
+    private final List<ServerConnection> nodes = new ArrayList<>();
+
+    /** How far each node's clock is ahead of the local monotonic clock, at most. Guarded by this, since the event loops update it. */
+    private final Map<ServerConnection, Long> skewByNode = new HashMap<>();
+
+    private volatile long maxSkewMillis;
+    private long refreshedMillis;
+
+    /** A node that refuses TIME is assumed to have this machine's time. */
+    TargetClock(TargetNodes primaries, CopyContext context) throws RetryLaterException, InterruptedException {
+        this.context = context;
+        this.refreshedMillis = localMillis();
+        Map<ServerConnection, CompletableFuture<Reply>> replies = new HashMap<>();
+        primaries.all().forEach(primary -> replies.put(primary.connection(), measure(primary.connection())));
+        for (Map.Entry<ServerConnection, CompletableFuture<Reply>> each : replies.entrySet()) {
+            if (each.getKey().awaitOrError(each.getValue(), TIME) instanceof Reply.Failure) {
+                update(each.getKey(), localMillis(), context.wallClockMillis().getAsLong());
+            } else {
+                nodes.add(each.getKey());
+            }
+        }
+    }
+
+    long nowMillis() {
+        return localMillis() + maxSkewMillis + MARGIN_MILLIS;
+    }
+
+    /** Measures again if that is due, without waiting for the replies. */
+    void refresh() {
+        if (localMillis() - refreshedMillis >= REFRESH_MILLIS) {
+            refreshedMillis = localMillis();
+            nodes.forEach(this::measure);
+        }
+    }
+
+    private CompletableFuture<Reply> measure(ServerConnection node) {
+        long sentMillis = localMillis();
+        return node.send(TIME).whenComplete((reply, failure) -> {
+            if (reply instanceof Reply.Many) {
+                update(node, sentMillis, ExpiryQuery.parseTimeMillis(reply));
+            }
+        });
+    }
+
+    /** A slow reply gives a loose bound, so the earlier bound stays unless this reply contradicts it. */
+    private synchronized void update(ServerConnection node, long sentMillis, long serverMillis) {
+        long minSkewMillis = serverMillis - localMillis();
+        skewByNode.merge(
+                node,
+                serverMillis - sentMillis,
+                (old, fresh) -> old < minSkewMillis ? fresh : Long.valueOf(Math.min(old, fresh)));
+        maxSkewMillis = Collections.max(skewByNode.values());
+    }
+
+    private long localMillis() {
+        return TimeUnit.NANOSECONDS.toMillis(context.nowNanos());
+    }
+}

@@ -1,0 +1,220 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import static dev.lockstep.sync.internal.copy.psync.ExpiryTable.NONE;
+import static dev.lockstep.sync.internal.copy.psync.ExpiryTable.UNKNOWN;
+
+import dev.lockstep.format.internal.command.CommandExpiry;
+import dev.lockstep.format.internal.command.KeyUse;
+import dev.lockstep.format.internal.command.ReplicatedCommand;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.key.SipHash;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.ExpiryGrace;
+import dev.lockstep.sync.internal.transfer.target.MemoryBudget;
+import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
+import dev.lockstep.topology.internal.ErrorCode;
+import java.nio.ByteBuffer;
+import java.util.HashSet;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Tracks when a source shard's keys expire in the target, from the commands that a session sends there. The times that an earlier session
+ * wrote are unknown until a scan has read them, which starts when one is first needed. Confined to one thread.
+ */
+final class TargetExpiries {
+
+    private static final Logger LOG = LoggerFactory.getLogger(TargetExpiries.class);
+
+    private static final long UNSCANNED = Long.MAX_VALUE;
+
+    /** After each page the scan pauses for this many times the page's duration. */
+    private static final int SCAN_PAUSE_FACTOR = 4;
+
+    /** An evicted time that is closer than this may pass while a command is in flight, so a probe is the better check. */
+    private static final long MIN_BOUND_LEAD_MILLIS = 60_000;
+
+    private static final long MIN_RESCAN_PAUSE_MILLIS = TimeUnit.MINUTES.toMillis(5);
+
+    private static final long SCAN_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
+
+    private final CopySession session;
+    private final CopyContext context;
+    private final TargetClock clock;
+    private final SipHash hash;
+    private final ExpiryTable table;
+
+    /** The keys that got an unknown time from another key during the scan, which may already have passed them. */
+    private final Set<DatabaseKey> renamedKeys = new HashSet<>();
+
+    /** When the scan ended. It has not seen the keys that expired before that. */
+    private long scanEndMillis = Long.MIN_VALUE;
+
+    private long horizonMillis;
+    private boolean needsScan;
+    private long scanStartMillis;
+    private long nextRescanMillis;
+    private @Nullable TargetKeyScan scan;
+    private long nextPageNanos;
+    private boolean hasLoggedOverflow;
+
+    /** Starts with a target in which no key can expire, as after a full copy. */
+    TargetExpiries(CopySession session, TargetClock clock) {
+        this.session = session;
+        this.context = session.context();
+        this.clock = clock;
+        this.hash = context.newHash();
+        this.table = new ExpiryTable(() -> context.memory().bytesPerShard(MemoryBudget.Use.EXPIRY_TIMES));
+        this.nextPageNanos = context.nowNanos();
+        this.nextRescanMillis = clock.nowMillis() + MIN_RESCAN_PAUSE_MILLIS;
+    }
+
+    /** Makes every key's time unknown. */
+    void invalidate() {
+        table.clear();
+        scanEndMillis = UNSCANNED;
+        scan = null;
+    }
+
+    /** @param millis the source has run all further commands after this time, so an earlier expiry had happened there too */
+    void setHorizon(long millis) {
+        horizonMillis = millis;
+        table.setHorizon(millis);
+        if (!hasLoggedOverflow && areEvictedKeysDue()) {
+            hasLoggedOverflow = true;
+            LOG.warn(
+                    "Source shard {} has more keys with a TTL than can be tracked in the heap. No data is lost, but"
+                            + " sync puts extra load on the source and the target. To avoid this, increase -Xmx",
+                    session.shardNumber());
+        }
+        if (areEvictedKeysDue() && scanEndMillis != UNSCANNED && clock.nowMillis() >= nextRescanMillis) {
+            invalidate(); // a scan finds the keys that expire soonest now
+        }
+    }
+
+    private boolean isComplete() {
+        return scanEndMillis < horizonMillis && table.isComplete();
+    }
+
+    /** Whether it is known that no key can expire. */
+    boolean isEmpty() {
+        return table.isEmpty() && isComplete();
+    }
+
+    long hash(int database, ByteBuffer key) {
+        hash.reset();
+        hash.add(database);
+        hash.add(key);
+        hash.finish();
+        return hash.low();
+    }
+
+    /** Returns a time before which the key does not expire, {@link ExpiryTable#NONE} or {@link ExpiryTable#UNKNOWN}. */
+    long earliestExpiry(long keyHash) {
+        long millis = get(keyHash);
+        return millis == UNKNOWN && scanEndMillis < horizonMillis && !areEvictedKeysDue()
+                ? table.minEvictedMillis()
+                : millis;
+    }
+
+    private boolean areEvictedKeysDue() {
+        return !table.isComplete() && table.minEvictedMillis() < clock.nowMillis() + MIN_BOUND_LEAD_MILLIS;
+    }
+
+    private long get(long keyHash) {
+        long millis = table.get(keyHash);
+        needsScan |= millis == UNKNOWN && scanEndMillis == UNSCANNED;
+        return millis == UNKNOWN && isComplete() ? NONE : millis;
+    }
+
+    /** @param expireAtMillis as the target has it now; negative if the key does not expire */
+    void record(DatabaseKey key, long expireAtMillis) {
+        put(key.database(), key.name(), Math.max(NONE, expireAtMillis));
+    }
+
+    private void put(int database, ByteBuffer key, long expireAtMillis) {
+        // A time with grace is recorded when the grace is removed.
+        long millis = ExpiryGrace.hasGrace(expireAtMillis) ? NONE : expireAtMillis;
+        if (millis == NONE && isEmpty()) {
+            return;
+        }
+        long keyHash = hash(database, key);
+        if (millis != NONE || !isComplete() || table.get(keyHash) != UNKNOWN) {
+            table.put(keyHash, millis);
+        }
+    }
+
+    /** Applies a command's effect on expiry times. The commands of a key must come in order. */
+    void onCommand(ReplicatedCommand command, RespCommand args, int database, int[] keyIndexes) {
+        if (CommandExpiry.isTransferredBy(command)) {
+            DatabaseKey destination =
+                    CommandExpiry.keysGivenExpiry(args, database).get(0);
+            long millis = get(hash(database, args.view(keyIndexes[0])));
+            if (command != ReplicatedCommand.COPY) {
+                put(database, args.view(keyIndexes[0]), NONE);
+            }
+            put(destination.database(), destination.name(), millis);
+            if (millis == UNKNOWN && scan != null) {
+                renamedKeys.add(destination);
+            }
+            return;
+        }
+        for (int keyIndex : keyIndexes) {
+            KeyUse use = KeyUse.of(command, args, keyIndexes, keyIndex);
+            if (use == KeyUse.REPLACE || use == KeyUse.RENEW) {
+                put(
+                        database,
+                        args.view(keyIndex),
+                        Math.max(
+                                NONE,
+                                CommandExpiry.expireAtMillis(command, args).orElse(NONE)));
+            }
+        }
+    }
+
+    boolean isScanPageDue() {
+        return needsScan && context.nowNanos() - nextPageNanos >= 0;
+    }
+
+    /** No command may be in flight. */
+    void scanNextPage() throws RetryLaterException, InterruptedException {
+        long startNanos = context.nowNanos();
+        try {
+            if (scan == null) {
+                scanStartMillis = clock.nowMillis();
+                scan = session.sweep().expiryScan(this::onScanned);
+            }
+            boolean hasMore = scan.scanNextPage();
+            new GraceRemoval(session.primaries(), renamedKeys, this::onScanned).run();
+            if (!hasMore) {
+                scan = null;
+                needsScan = false;
+                scanEndMillis = clock.nowMillis();
+                nextRescanMillis = scanEndMillis
+                        + Math.max(MIN_RESCAN_PAUSE_MILLIS, SCAN_PAUSE_FACTOR * (scanEndMillis - scanStartMillis));
+            }
+            nextPageNanos = context.nowNanos() + SCAN_PAUSE_FACTOR * (context.nowNanos() - startNanos);
+        } catch (RetryLaterException e) {
+            // An open slot must not stop the stream. After a redirect the session ends in any case.
+            if (!e.areSlotsMoving() || e.code() != ErrorCode.OTHER) {
+                throw e;
+            }
+            scan = null;
+            nextPageNanos = context.nowNanos() + SCAN_RETRY_NANOS;
+        }
+        renamedKeys.clear();
+    }
+
+    /** Returns -1, which leaves the key unchanged. */
+    private long onScanned(int database, byte[] key, long expireAtMillis) {
+        if (expireAtMillis >= 0) {
+            put(database, ByteBuffer.wrap(key), expireAtMillis);
+        }
+        return -1;
+    }
+}

@@ -1,0 +1,151 @@
+package dev.lockstep.sync.internal.copy.psync;
+
+import dev.lockstep.format.internal.command.CommandStream;
+import dev.lockstep.format.internal.command.CrossSlotRule;
+import dev.lockstep.format.internal.command.ReplicatedCommand;
+import dev.lockstep.format.internal.command.ReplicationUnit;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.transfer.server.RoundTripTime;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Reads batches of units (commands or whole transactions) from a replication stream, up to an offset that the caller may set. Confined to
+ * one thread.
+ */
+final class UnitBatchReader {
+
+    private static final int BATCH_UNITS = 1_000;
+    /**
+     * The round trips that one batch costs while the copy lags. The increase of the batch size for high latency is multiplied by this
+     * number.
+     */
+    private static final int ROUND_TRIPS_PER_BATCH = 4;
+
+    /** The cost of emulating one command whose keys are in several slots of the target, such as RENAME. */
+    private static final int ROUND_TRIPS_PER_CROSS_SLOT = 3;
+    /** A batch ends when its cross-slot commands are expected to take this long, so that the caller can check its lag in between. */
+    private static final long MAX_CROSS_SLOT_MILLIS = 1_000;
+
+    private final CommandStream stream;
+    private final UnknownCommandResolver unknownCommands;
+    private final TargetNodes target;
+
+    /** Null if the source is not a cluster. */
+    private final @Nullable MovedKeyFilter movedKeys;
+
+    private boolean isExhausted;
+    private long limitOffset = Long.MAX_VALUE;
+    /** A unit that has been read, but ends after {@code limitOffset}, or that {@code movedKeys} cannot decide yet. */
+    private @Nullable ReplicationUnit held;
+
+    UnitBatchReader(
+            CommandStream stream,
+            UnknownCommandResolver unknownCommands,
+            TargetNodes target,
+            @Nullable MovedKeyFilter movedKeys) {
+        this.movedKeys = movedKeys;
+        this.target = target;
+        this.stream = stream;
+        this.unknownCommands = unknownCommands;
+    }
+
+    /** Holds back the units that end after this offset, until the next call. */
+    void holdAfter(long offset) {
+        limitOffset = offset;
+    }
+
+    /** Whether the next unit is known to end after an offset. */
+    boolean nextEndsAfter(long offset) {
+        return held != null && held.endOffset() > offset;
+    }
+
+    /**
+     * Reads a batch of the available units.
+     *
+     * @param maxBytes the heap budget; the unit that exceeds it ends the batch
+     * @param waitNanos how long to wait for the first unit
+     */
+    List<ReplicationUnit> read(long maxBytes, long waitNanos)
+            throws RetryLaterException, IOException, InterruptedException {
+        List<ReplicationUnit> units = new ArrayList<>();
+        long bytesLeft = maxBytes;
+        RoundTripTime roundTripTime = target.roundTripTime();
+        int maxUnits = BATCH_UNITS + ROUND_TRIPS_PER_BATCH * (roundTripTime.scaleBatchSize(BATCH_UNITS) - BATCH_UNITS);
+        long millisPerCrossSlot = target.isSharded() ? ROUND_TRIPS_PER_CROSS_SLOT * roundTripTime.millis() : 0;
+        long millisLeft = MAX_CROSS_SLOT_MILLIS;
+        isExhausted = true;
+        ReplicationUnit unit = next(waitNanos);
+        while (unit != null) {
+            units.add(unit);
+            bytesLeft -= unit.endOffset()
+                    - unit.startOffset()
+                    + (long) ApplyQueue.COMMAND_OVERHEAD_BYTES * unit.commandCount();
+            millisLeft -= millisPerCrossSlot == 0 ? 0 : millisPerCrossSlot * countCrossSlotCommands(unit);
+            // True while the batch has room. So it stays true only if the loop ends for lack of a next unit.
+            isExhausted = units.size() < maxUnits && bytesLeft > 0 && millisLeft > 0;
+            unit = isExhausted ? next(0) : null;
+        }
+        return units;
+    }
+
+    /** Whether the last batch ended because no further unit was available, rather than because it was full. */
+    boolean isExhausted() {
+        return isExhausted;
+    }
+
+    /** Whether the next unit is held back by {@link #holdAfter}. */
+    boolean holdsUnitBack() {
+        return nextEndsAfter(limitOffset);
+    }
+
+    /** Whether the next unit is a deletion that may be a key's move to another shard. */
+    boolean isUndecided() {
+        return held != null && !holdsUnitBack();
+    }
+
+    private static int countCrossSlotCommands(ReplicationUnit unit) {
+        int count = 0;
+        for (int i = 0; i < unit.commandCount(); i++) {
+            RespCommand args = unit.command(i);
+            ReplicatedCommand command = ReplicatedCommand.of(args);
+            // Skip the commands that always use one slot, or whose keys can be written independently.
+            if (command != null
+                    && command.crossSlotRule() != CrossSlotRule.ONE_SLOT
+                    && command.crossSlotRule() != CrossSlotRule.INDEPENDENT) {
+                count += Arrays.stream(command.keyPositions().indexesOrEmpty(args))
+                                        .map(args::slot)
+                                        .distinct()
+                                        .count()
+                                > 1
+                        ? 1
+                        : 0;
+            }
+        }
+        return count;
+    }
+
+    private @Nullable ReplicationUnit next(long waitNanos)
+            throws RetryLaterException, IOException, InterruptedException {
+        ReplicationUnit unit = held;
+        if (unit == null) {
+            unit = stream.next(waitNanos);
+            // Translates commands that the source has renamed back to their standard names.
+            unit = unit == null ? null : unknownCommands.withDefaultNames(unit);
+        }
+        ReplicationUnit next = unit == null || unit.endOffset() > limitOffset ? null : unit;
+        if (next != null && movedKeys != null) {
+            next = movedKeys.filter(next);
+            if (next == null) {
+                movedKeys.awaitEvidence(waitNanos);
+            }
+        }
+        held = next == null ? unit : null;
+        return next;
+    }
+}

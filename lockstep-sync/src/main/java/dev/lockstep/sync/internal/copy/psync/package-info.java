@@ -1,0 +1,10 @@
+/**
+ * Copies each shard of a source as a replica would: its snapshot, and then each change of its stream exactly once.
+ *
+ * <p>{@link dev.lockstep.sync.internal.copy.psync.ShardCopy} is the place to begin reading. In a Redis Cluster,
+ * {@link dev.lockstep.sync.internal.copy.psync.SlotCoverage} orders the shards' streams while slots move.
+ */
+@NullMarked
+package dev.lockstep.sync.internal.copy.psync;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,5 +1,0 @@
-/** Redis keys as bytes: slots, hashing, display, glob patterns and name mapping. Independent of commands. */
-@NullMarked
-package dev.lockstep.sync.internal.key;
-
-import org.jspecify.annotations.NullMarked;

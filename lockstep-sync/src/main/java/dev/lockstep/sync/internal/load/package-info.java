@@ -1,5 +1,0 @@
-/** Loads RDB and AOF files, including those of a backup, into a target deployment. */
-@NullMarked
-package dev.lockstep.sync.internal.load;
-
-import org.jspecify.annotations.NullMarked;

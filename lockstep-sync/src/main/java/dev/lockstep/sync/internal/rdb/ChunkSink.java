@@ -1,9 +1,0 @@
-package dev.lockstep.sync.internal.rdb;
-
-import dev.lockstep.sync.internal.failure.RetryLaterException;
-
-/** Receives a RESTORE payload chunk by chunk. */
-public interface ChunkSink {
-    /** @param data is overwritten after the call */
-    void accept(byte[] data, int length) throws InterruptedException, RetryLaterException;
-}

@@ -1,9 +1,0 @@
-/**
- * Parses RDB snapshots and DUMP payloads: finds where each value begins and ends, and converts it to an encoding that the target accepts.
- *
- * <p>{@link dev.lockstep.sync.internal.rdb.RawValue} gives access to the bytes of one value. The package uses neither files nor sockets.
- */
-@NullMarked
-package dev.lockstep.sync.internal.rdb;
-
-import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,213 @@
+package dev.lockstep.sync.internal.transfer.apply;
+
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.KeyText;
+import dev.lockstep.format.internal.key.SlotSets;
+import dev.lockstep.format.internal.key.Staging;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
+import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import dev.lockstep.sync.internal.transfer.target.TargetSweep;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Implements the {@code --existing} option, which decides what happens to keys that the target already has before a copy or a load of
+ * files. Confined to one thread.
+ *
+ * <p>A key is selected if it matches the user's database and key filters. {@code fail} refuses a target with selected keys, {@code replace}
+ * replaces the selected keys, and {@code wipe} empties the target.
+ */
+public final class ExistingKeys {
+
+    private static final int MAX_COUNTED_KEYS = 100_000;
+    /** A SCAN page has about 1,000 keys. */
+    private static final int MAX_ROUGH_COUNT_PAGES = 200;
+
+    private final TargetNodes primaries;
+    private final CopyContext context;
+
+    public ExistingKeys(TargetNodes primaries, CopyContext context) {
+        this.primaries = primaries;
+        this.context = context;
+    }
+
+    /** A lower bound of the number of selected keys. */
+    public long roughCount() throws RetryLaterException, InterruptedException {
+        return count(MAX_ROUGH_COUNT_PAGES).keys;
+    }
+
+    private KeyCounter count(int maxPages) throws RetryLaterException, InterruptedException {
+        KeyCounter counter = new KeyCounter();
+        TargetKeyScan scan = TargetKeyScan.of(primaries, SlotSets.all(), context.selection(), counter);
+        for (int page = 0; page < maxPages && counter.keys < MAX_COUNTED_KEYS && scan.scanNextPage(); page++) {
+            // each page adds to the count
+        }
+        return counter;
+    }
+
+    public void remove() throws RetryLaterException, InterruptedException {
+        // -1: in all databases
+        new TargetSweep(primaries, SlotSets.all(), context.selection()).deleteAll(-1);
+    }
+
+    /**
+     * Throws if the target has any selected key ({@code --existing fail}).
+     */
+    public void requireNone(Operation operation) throws RetryLaterException, InterruptedException {
+        KeyCounter counter = count(Integer.MAX_VALUE);
+        if (counter.hasStagedKeys) {
+            context.warnings()
+                    .accept("An interrupted restore or file import has left temporary keys (lockstep:load:*) on the"
+                            + " target. To remove them, run the restore or import again");
+        }
+        if (counter.example != null) {
+            throw new SyncException("The target already has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
+                    + String.format(Locale.ROOT, "%,d", counter.keys)
+                    + (counter.keys == 1 ? " key that was " : " keys that were ") + operation.origin
+                    + (counter.keys == 1 ? ": '" : ", such as '") + counter.example + "' (database " + counter.database
+                    + "). Nothing was changed. " + operation.advice
+                    + (context.selection().isAll()
+                            ? "To overwrite the target, use --existing replace (deletes keys that are not in the source)"
+                                    + " or --existing wipe (deletes all keys first)"
+                            : "To overwrite the selected keys and leave all others unchanged, use --existing replace"));
+        }
+    }
+
+    /** What needs the target to be empty, with its parts of the error message. */
+    public enum Operation {
+        FIRST_COPY("not written by this sync", "Check that --from and --to are not swapped. "),
+        COPY_OVER_OTHER_SOURCE("copied from another source", "Check --from and --to. "),
+        LOAD("not loaded from these files", "To add only the missing keys, use --existing keep. ");
+
+        private final String origin;
+        private final String advice;
+
+        Operation(String origin, String advice) {
+            this.origin = origin;
+            this.advice = advice;
+        }
+    }
+
+    private static final class KeyCounter implements TargetKeyScan.PageHandler {
+        private long keys;
+        private @Nullable String example;
+        private int database;
+        /** Whether the scan found keys under the temporary names that a load uses while it builds them. They are not counted. */
+        private boolean hasStagedKeys;
+
+        @Override
+        public void onPage(TargetNode primary, int pageDatabase, List<byte[]> scannedKeys) {
+            List<byte[]> page = scannedKeys.stream()
+                    .filter(key -> Staging.kindOf(key) == null)
+                    .toList();
+            hasStagedKeys |= page.size() < scannedKeys.size();
+            if (example == null && !page.isEmpty()) {
+                example = KeyText.abbreviate(page.get(0));
+                database = pageDatabase;
+            }
+            keys += page.size();
+        }
+    }
+
+    public void warnOfReplace() throws RetryLaterException, InterruptedException {
+        KeyCounter counter = count(Integer.MAX_VALUE);
+        if (counter.example != null) {
+            context.warnings()
+                    .accept(String.format(
+                            Locale.ROOT,
+                            "--existing replace first deletes existing keys on the target (%s%,d in total), such"
+                                    + " as '%s'",
+                            counter.keys < MAX_COUNTED_KEYS ? "" : "at least ",
+                            counter.keys,
+                            counter.example));
+        }
+    }
+
+    /** Warns if {@link #wipe} will remove keys that are not selected. */
+    public void warnOfWipe() throws InterruptedException {
+        if (context.selection().isAll() || context.metadataKeys().isNamed()) {
+            return;
+        }
+        long[] unselectedCount = {0};
+        String countText;
+        try {
+            TargetKeyScan scan = TargetKeyScan.of(
+                    primaries,
+                    SlotSets.all(),
+                    KeySelection.ALL,
+                    (primary, database, keys) -> unselectedCount[0] += keys.stream()
+                            .filter(key -> !context.selection().selects(database, key))
+                            .count());
+            scan.run();
+            if (unselectedCount[0] == 0) {
+                return;
+            }
+            countText = String.format(Locale.ROOT, "%,d in total", unselectedCount[0]);
+        } catch (RetryLaterException | OperatorNeededException e) {
+            countText = "number unknown"; // the flush works even if a scan does not
+        }
+        context.warnings()
+                .accept("--existing wipe also deletes target keys outside the selection (" + countText
+                        + "). To keep the keys that you did not select, use --existing replace instead");
+    }
+
+    /**
+     * Flushes all databases, and waits for the replicas. A named copy ({@code --copy-name}) may share the target with other copies, so it
+     * removes only its selected keys.
+     */
+    public void wipe() throws RetryLaterException, InterruptedException {
+        ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+        if (context.metadataKeys().isNamed()) {
+            remove();
+        } else {
+            flush();
+        }
+        replicaWait.await();
+    }
+
+    /**
+     * Runs FLUSHALL on each primary. The same transaction recreates the keys that entitle this process to write: its lease (lock key) and
+     * its fencing keys. Falls back to scanning and deleting if FLUSHALL is refused.
+     */
+    private void flush() throws RetryLaterException, InterruptedException {
+        for (TargetNode primary : primaries.all()) {
+            ServerConnection node = primary.connection();
+            List<RespCommand> restoreCommands = new ArrayList<>(context.fence().restoreCommands(primaries, primary));
+            // The lease is stored in slot 0.
+            if (primaries.owns(primary, 0)) {
+                restoreCommands.addAll(
+                        context.lease().restoreCommands()); // or another process could take the target now
+            }
+            CompletableFuture<Reply> multiReply = node.send(RespCommand.of("MULTI"));
+            CompletableFuture<Reply> flushReply = node.send(RespCommand.of("FLUSHALL", "ASYNC"));
+            List<CompletableFuture<Reply>> restoreReplies =
+                    restoreCommands.stream().map(node::send).toList();
+            CompletableFuture<Reply> execReply = node.send(RespCommand.of("EXEC"));
+            node.await(multiReply, RespCommand.of("MULTI"));
+            if (node.awaitOrError(flushReply, RespCommand.of("FLUSHALL")) instanceof Reply.Failure failure
+                    && !failure.isTransient()) {
+                // FLUSHALL is renamed or not permitted, so the server discards the transaction.
+                node.awaitOrError(execReply, RespCommand.of("EXEC"));
+                new TargetSweep(primaries, SlotSets.all(), KeySelection.ALL).deleteAll(-1);
+                return;
+            }
+            node.await(flushReply, RespCommand.of("FLUSHALL"));
+            for (CompletableFuture<Reply> each : restoreReplies) {
+                node.await(each, RespCommand.of("SET"));
+            }
+            node.await(execReply, RespCommand.of("EXEC"));
+        }
+    }
+}

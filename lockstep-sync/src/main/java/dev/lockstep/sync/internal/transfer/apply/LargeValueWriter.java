@@ -1,0 +1,473 @@
+package dev.lockstep.sync.internal.transfer.apply;
+
+import static dev.lockstep.format.internal.command.Resp.ascii;
+
+import dev.lockstep.format.internal.command.CommandStream;
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.ErrorReplyException;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.format.internal.rdb.ConvertedValue;
+import dev.lockstep.format.internal.rdb.DumpPayload;
+import dev.lockstep.format.internal.rdb.RdbDamageException;
+import dev.lockstep.format.internal.rdb.RdbFormat;
+import dev.lockstep.format.internal.rdb.RdbType;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.server.ServerFacts;
+import dev.lockstep.sync.internal.transfer.target.SlotRouting;
+import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.topology.internal.KeySlot;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import java.util.function.IntFunction;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes values that are too large for one RESTORE, because it would block the target, or exceed its {@code proto-max-bulk-len} or
+ * {@code client-query-buffer-limit}. Such a value is built with several ordinary commands instead. The connections must have database 0
+ * selected, and have it selected again afterwards. Confined to one thread.
+ */
+public final class LargeValueWriter {
+    /* The value is built piece by piece under a temporary key in the same slot and then renamed, so no reader sees a partial value. Each
+     * source slot has one temporary key, which a lock guards.
+     *
+     * While the temporary key exists, it is listed in a registry hash in slot 0, so that it can be deleted after a crash. A retry would not
+     * remove it if the source has deleted the value meanwhile.
+     *
+     * Pieces need more permissions and memory than RESTORE. So a value that fits into one payload falls back to that, with a warning. */
+
+    /** The minimum that a server accepts for either setting. */
+    private static final long MIN_LIMIT_BYTES = 1 << 20;
+
+    private static final int RESTORE_PAYLOAD_INDEX = 3;
+
+    private static final int LAZY_FREE_POLL_MILLIS = 10;
+    private static final int MAX_LAZY_FREE_POLLS = 500;
+
+    /**
+     * An extra element without a TTL, which a value with expiring elements has until it is renamed. The length of such a value cannot
+     * reveal an eviction, but the loss of this element does.
+     */
+    private static final byte[] MARKER = ascii("lockstep:incomplete:6f1d0c52b7e94a38");
+
+    private static final String BACKLOG_OBSTACLE =
+            "the target may not have enough memory to keep the chunks in its replication backlog. Raise its"
+                    + " maxmemory";
+
+    private final SlotRouting routing;
+    private final KeySelection selection;
+    private final Map<TargetNode, Long> limitBytesByNode = new HashMap<>();
+    private final Set<TargetNode> nodesWithUnknownLimit = new HashSet<>();
+    /** Checks the target's free memory before each write; null if that is not checked. */
+    private @Nullable WriteAdmission admission;
+
+    private final OptionalCommands optionalCommands;
+    private final IntFunction<Lock> locks;
+    private final Consumer<String> warnings;
+
+    /** Renames a complete value into place. */
+    interface Publisher {
+        /** Runs the commands in one transaction, and waits for it. */
+        void publish(List<RespCommand> commands) throws RetryLaterException, InterruptedException;
+    }
+
+    /**
+     * A key to set, whatever it was before.
+     *
+     * @param expireAtMillis milliseconds since 1970; negative if it does not expire
+     * @param mayWriteWhole whether one RESTORE remains possible
+     */
+    record Write(DatabaseKey key, ConvertedValue value, long expireAtMillis, boolean mayWriteWhole) {}
+
+    /** For a caller that builds no values. */
+    public LargeValueWriter(SlotRouting routing, KeySelection selection) {
+        this(routing, selection, slot -> new ReentrantLock(), warning -> {});
+    }
+
+    /** @param locks gives the lock of a source slot's temporary key */
+    LargeValueWriter(SlotRouting routing, KeySelection selection, IntFunction<Lock> locks, Consumer<String> warnings) {
+        this.optionalCommands = new OptionalCommands(routing, selection.metadataKeys());
+        this.locks = locks;
+        this.warnings = warnings;
+        this.selection = selection;
+        this.routing = routing;
+    }
+
+    OptionalCommands optionalCommands() {
+        return optionalCommands;
+    }
+
+    void setAdmission(WriteAdmission newAdmission) {
+        admission = newAdmission;
+    }
+
+    /**
+     * A temporary key. {@code slot} (in the target) and {@code sourceSlot} differ if a mapping renames the key. {@code toString} gives its
+     * field in the registry hash.
+     */
+    private record TempKey(int database, int slot, int sourceSlot) {
+        String name(MetadataKeys metadataKeys) {
+            return metadataKeys.largeValueTempKey(slot) + (slot == sourceSlot ? "" : ":" + sourceSlot);
+        }
+
+        @Override
+        public String toString() {
+            return database + " " + slot + " " + sourceSlot;
+        }
+    }
+
+    boolean fitsInOnePayload(TargetNode primary, long length) throws RetryLaterException, InterruptedException {
+        return length <= MIN_LIMIT_BYTES || length <= maxPayloadBytes(primary);
+    }
+
+    /**
+     * Returns the write that should take the place of a command; null unless that is a large RESTORE. A RESTORE must have an absolute
+     * expiry time, and a payload in the target's format.
+     */
+    @Nullable
+    Write insteadOf(int database, RespCommand command, RdbFormat format)
+            throws RetryLaterException, InterruptedException {
+        if (!DumpPayload.mayBeSlowToRestore(command.totalBytes()) || !command.argEquals(0, "RESTORE")) {
+            return null;
+        }
+        ByteBuffer payload = command.view(RESTORE_PAYLOAD_INDEX);
+        boolean fits = fitsInOnePayload(routing.nodeOf(command.slot(1)), payload.remaining());
+        try {
+            ConvertedValue value = DumpPayload.view(payload, format);
+            long expireAtMillis = command.number(2) > 0 ? command.number(2) : -1;
+            return fits && value.slowRestoreBytes() == 0
+                    ? null
+                    : new Write(DatabaseKey.of(database, command.bytes(1)), value, expireAtMillis, fits);
+        } catch (IOException | OperatorNeededException | RdbDamageException e) {
+            return null; // the target may know a type that sync cannot take apart
+        }
+    }
+
+    /** Whether to send a seemingly oversized payload anyway: its type cannot be built by commands, and the node's real limit is unknown. */
+    boolean shouldTryOversizedPayload(TargetNode primary, RdbType type) {
+        return nodesWithUnknownLimit.contains(primary) && (type == RdbType.STRING || type == RdbType.MODULE_2);
+    }
+
+    /** Returns a hint to append to a server error that was caused by an oversized payload; otherwise an empty string. */
+    static String errorHint(String error) {
+        return error.contains("invalid bulk length")
+                ? " (the value is longer than the target's" + " proto-max-bulk-len)"
+                : "";
+    }
+
+    /** Falls back to the Redis default where CONFIG is unavailable, as on managed services. */
+    private long maxPayloadBytes(TargetNode primary) throws RetryLaterException, InterruptedException {
+        Long limitBytes = limitBytesByNode.get(primary);
+        if (limitBytes == null) {
+            primary.drain();
+            String maxBulkLen = primary.connection().setting("proto-max-bulk-len");
+            limitBytes = maxBulkLen == null ? CommandStream.MAX_BULK_BYTES : Long.parseLong(maxBulkLen);
+            String queryBufferLimit = primary.connection().setting("client-query-buffer-limit");
+            limitBytes = queryBufferLimit == null ? limitBytes : Math.min(limitBytes, Long.parseLong(queryBufferLimit));
+            limitBytesByNode.put(primary, limitBytes);
+            if (maxBulkLen == null) {
+                nodesWithUnknownLimit.add(primary);
+            }
+        }
+        return limitBytes;
+    }
+
+    /** As the other overload, with a transaction of its own. */
+    boolean put(Write write, ValueProgress progress) throws IOException, RetryLaterException, InterruptedException {
+        boolean[] isRenamed = {false};
+        if (put(write, progress, commands -> isRenamed[0] = rename(write.key(), commands)) && !isRenamed[0]) {
+            fallBackOrThrow(
+                    write, valueLost(routing.nodeOf(KeySlot.of(write.key().name()))));
+        }
+        return isRenamed[0];
+    }
+
+    /**
+     * Builds a value, and has it renamed into place.
+     *
+     * @return false if the caller must send a RESTORE after all
+     * @throws OperatorNeededException if the value can be written in neither way
+     */
+    boolean put(Write write, ValueProgress progress, Publisher publisher)
+            throws IOException, RetryLaterException, InterruptedException {
+        byte[] key = write.key().bytes();
+        TempKey tempKey = new TempKey(write.key().database(), KeySlot.of(key), selection.sourceSlot(key));
+        String obstacle = write.mayWriteWhole() ? findObstacle(routing.nodeOf(tempKey.slot()), write) : null;
+        if (obstacle != null) {
+            warnOfBlocking(obstacle);
+            return false;
+        }
+        Lock lock = locks.apply(tempKey.sourceSlot());
+        lock.lockInterruptibly();
+        try {
+            if (!tryBuild(tempKey, write, progress)) {
+                return false;
+            }
+            List<RespCommand> commands = new ArrayList<>();
+            commands.add(RespCommand.of(ascii("UNLINK"), key)); // RENAME would free the old value while clients wait
+            byte[] tempName = ascii(tempKey.name(selection.metadataKeys()));
+            if (write.value().mayHaveExpiringElements()) {
+                commands.add(RespCommand.of(
+                        ascii(write.value().family() == RdbType.Family.HASH ? "HDEL" : "SREM"), tempName, MARKER));
+            }
+            if (write.expireAtMillis() >= 0) {
+                // After the RENAME it would look like the renewal of a key that had expired, which causes a repair.
+                commands.add(
+                        RespCommand.of(ascii("PEXPIREAT"), tempName, ascii(Long.toString(write.expireAtMillis()))));
+            }
+            commands.add(RespCommand.of(ascii("RENAME"), tempName, key));
+            try {
+                publisher.publish(commands);
+            } catch (ErrorReplyException e) {
+                remove(tempKey);
+                throw SnapshotInspector.errorForKey(tempKey.database(), key, e);
+            }
+            unregister(tempKey);
+            return true;
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Returns why pieces could fail where a RESTORE works; null if nothing is known. */
+    private @Nullable String findObstacle(TargetNode primary, Write write)
+            throws IOException, RetryLaterException, InterruptedException {
+        if (!optionalCommands.canRename()) {
+            return "the target rejects at least one required command (MULTI, EXEC, UNLINK, RENAME, HDEL,"
+                    + " PEXPIREAT). Grant the target user these commands, so that other clients are not blocked";
+        }
+        if (admission != null && !admission.allowsPieces()) {
+            return BACKLOG_OBSTACLE;
+        }
+        ServerConnection node = primary.connection();
+        ServerFacts facts = node.facts();
+        long maxBytes = facts.number("maxmemory");
+        long usedBytes = facts.number("used_memory") - facts.number("mem_not_counted_for_evict");
+        if (maxBytes == 0) {
+            return null;
+        }
+        // A target that evicts reports no error, so the estimate has a margin.
+        long valueBytes = write.value().slowRestoreBytes() * 5 / 4;
+        long backlogBytes =
+                Math.min(facts.unallocatedBacklogBytes(), write.value().estimatedPieceBytes());
+        if (usedBytes + valueBytes + backlogBytes <= maxBytes) {
+            return null;
+        }
+        if (backlogBytes > write.value().length()) {
+            return BACKLOG_OBSTACLE;
+        }
+        RespCommand exists = RespCommand.of(ascii("EXISTS"), write.key().bytes());
+        List<Reply> replies =
+                node.callInDatabase(write.key().database(), List.of(exists), error -> !error.isTransient());
+        return replies.get(0).number(0) == 0
+                ? null
+                : primary.address()
+                        + " may not have enough memory for both the old and the new value. Raise its maxmemory";
+    }
+
+    private void warnOfBlocking(String reason) {
+        warnings.accept(
+                "Writing a large collection with a single blocking RESTORE instead of in chunks, because " + reason);
+    }
+
+    private boolean tryBuild(TempKey tempKey, Write write, ValueProgress progress)
+            throws IOException, RetryLaterException, InterruptedException {
+        TargetNode primary = routing.nodeOf(tempKey.slot());
+        ServerConnection node = primary.connection();
+        byte[] tempName = ascii(tempKey.name(selection.metadataKeys()));
+        long limitBytes = maxPayloadBytes(primary);
+        primary.throttleKeys(1);
+        try {
+            routing.nodeOf(0)
+                    .connection()
+                    .call("HSET", selection.metadataKeys().largeValueRegistryKey(), tempKey.toString(), "");
+            node.selectDatabase(tempKey.database());
+            node.call(RespCommand.of(ascii("UNLINK"), tempName));
+            build(primary, tempName, write.value(), limitBytes, progress);
+        } catch (OperatorNeededException e) {
+            abandon(tempKey);
+            fallBackOrThrow(write, e);
+            return false;
+        } catch (RetryLaterException e) {
+            if (e.code() != ErrorCode.OOM) {
+                throw e;
+            }
+            abandon(tempKey);
+            if (!write.mayWriteWhole()) {
+                throw e;
+            }
+            warnOfBlocking(primary.address()
+                    + " does not have enough memory to write the value in chunks. Raise its maxmemory");
+            return false;
+        }
+        node.resetDatabase(tempKey.database());
+        return true;
+    }
+
+    private void fallBackOrThrow(Write write, OperatorNeededException failure) {
+        if (!write.mayWriteWhole() || failure.getCause() instanceof RdbDamageException) {
+            throw SnapshotInspector.errorForKey(
+                    write.key().database(), write.key().bytes(), failure);
+        }
+        warnOfBlocking(String.valueOf(failure.getMessage()));
+    }
+
+    /** Removes a partial value, and gives the server time to free it, since a RESTORE may need that memory. */
+    private void abandon(TempKey tempKey) throws RetryLaterException, InterruptedException {
+        TargetNode primary = routing.nodeOf(tempKey.slot());
+        ServerConnection node = primary.connection();
+        primary.drain();
+        node.resetDatabase(tempKey.database());
+        remove(tempKey);
+        for (int i = 0; i < MAX_LAZY_FREE_POLLS && node.facts().number("lazyfree_pending_objects") > 0; i++) {
+            Thread.sleep(LAZY_FREE_POLL_MILLIS);
+        }
+    }
+
+    /** Passes the commands that {@code put} needs to a sink that checks them, and writes nothing. */
+    void dryRun(int database, byte[] key, ConvertedValue value, DryRunSink sink)
+            throws IOException, RetryLaterException, InterruptedException {
+        TempKey tempKey = new TempKey(database, KeySlot.of(key), selection.sourceSlot(key));
+        byte[] tempName = ascii(tempKey.name(selection.metadataKeys()));
+        int slot = routing.isSharded() ? tempKey.slot() : 0;
+        // The arguments are slot, database, command, and the payload bytes that the command omits.
+        sink.onSnapshotCommand(
+                0, 0, RespCommand.of("HSET", selection.metadataKeys().largeValueRegistryKey(), "field", ""), 0);
+        sink.onSnapshotCommand(
+                0, 0, RespCommand.of("HDEL", selection.metadataKeys().largeValueRegistryKey(), "field"), 0);
+        sink.onSnapshotCommand(slot, database, RespCommand.of("MULTI"), 0);
+        sink.onSnapshotCommand(slot, database, RespCommand.of(ascii("UNLINK"), key), 0);
+        sink.onSnapshotCommand(slot, database, RespCommand.of(ascii("RENAME"), tempName, key), 0);
+        try {
+            value.buildByCommands(
+                    tempName,
+                    maxPayloadBytes(routing.nodeOf(slot)),
+                    args -> sink.onSnapshotCommand(slot, database, RespCommand.of(args.toArray(byte[][]::new)), 0));
+        } catch (OperatorNeededException e) {
+            throw SnapshotInspector.errorForKey(database, key, e);
+        }
+    }
+
+    /** Pipelines the commands that build the value under its temporary name, waits for all replies, and throws the first error. */
+    private void build(
+            TargetNode primary, byte[] tempName, ConvertedValue value, long limitBytes, ValueProgress progress)
+            throws IOException, RetryLaterException, InterruptedException {
+        ServerConnection node = primary.connection();
+        if (value.mayHaveExpiringElements()) {
+            node.call(addMarker(tempName, value));
+        }
+        PieceSender sender = new PieceSender(primary, admission, value, progress);
+        long elements = value.buildByCommands(tempName, limitBytes, sender);
+        sender.drain();
+        // If the last piece has filled the server, it refuses this transaction, as it would that of the RENAME.
+        RespCommand length = RespCommand.of(ascii(lengthCommand(value)), tempName);
+        List<Reply> replies = node.callAll(List.of(RespCommand.of("MULTI"), length, RespCommand.of("EXEC")));
+        if (replies.get(1) instanceof Reply.Failure failure && failure.isTransient()) {
+            node.requireSuccess(failure, length);
+        }
+        // After an eviction or a flush, the remaining pieces have made a new key.
+        if ((replies.get(2) instanceof Reply.Many results && results.element(0).number(elements) < elements)
+                || (value.mayHaveExpiringElements()
+                        && node.call(addMarker(tempName, value)).number(0) > 0)) {
+            throw valueLost(primary);
+        }
+    }
+
+    private static RespCommand addMarker(byte[] tempName, ConvertedValue value) {
+        return value.family() == RdbType.Family.HASH
+                ? RespCommand.of(ascii("HSET"), tempName, MARKER, new byte[0])
+                : RespCommand.of(ascii("SADD"), tempName, MARKER);
+    }
+
+    private static OperatorNeededException valueLost(TargetNode primary) {
+        return new OperatorNeededException(primary.address()
+                + " evicted or deleted a large key while it was being written in chunks. Check its maxmemory");
+    }
+
+    private static String lengthCommand(ConvertedValue value) {
+        return switch (value.family()) {
+            case LIST -> "LLEN";
+            case SET -> "SCARD";
+            case SORTED_SET -> "ZCARD";
+            case HASH -> "HLEN";
+            case STREAM -> "XLEN";
+            case STRING, OTHER ->
+                throw new IllegalArgumentException("Expected a collection type, but was " + value.family());
+        };
+    }
+
+    /** Returns false if the temporary key was gone before the transaction. */
+    private boolean rename(DatabaseKey key, List<RespCommand> commands)
+            throws RetryLaterException, InterruptedException {
+        ServerConnection node = routing.nodeOf(KeySlot.of(key.name())).connection();
+        List<RespCommand> transaction = new ArrayList<>(commands);
+        transaction.add(0, RespCommand.of("MULTI"));
+        transaction.add(RespCommand.of("EXEC"));
+        node.selectDatabase(key.database());
+        List<Reply> replies = node.callAll(transaction);
+        node.resetDatabase(key.database());
+        for (int i = 0; i < replies.size(); i++) {
+            node.requireSuccess(replies.get(i), transaction.get(i));
+        }
+        List<Reply> results = replies.get(replies.size() - 1).elements();
+        for (int i = 0; i < results.size(); i++) {
+            if (results.get(i) instanceof Reply.Failure failure
+                    && failure.text().endsWith("no such key")) {
+                // If the command after the UNLINK still found the value, then it has expired, or all its elements have.
+                return results.get(1).number(0) > 0;
+            }
+            node.requireSuccess(results.get(i), commands.get(i));
+        }
+        return true;
+    }
+
+    /** Removes the temporary keys that an earlier process left for these source slots. */
+    public void removeLeftovers(IntPredicate slots) throws RetryLaterException, InterruptedException {
+        List<Reply> registered = routing.nodeOf(0)
+                .connection()
+                .call("HGETALL", selection.metadataKeys().largeValueRegistryKey())
+                .elements();
+        for (int i = 0; i < registered.size(); i += 2) {
+            String[] fields = String.valueOf(registered.get(i).string()).split(" ", -1);
+            TempKey tempKey =
+                    new TempKey(Integer.parseInt(fields[0]), Integer.parseInt(fields[1]), Integer.parseInt(fields[2]));
+            Lock lock = locks.apply(tempKey.sourceSlot());
+            if (slots.test(tempKey.sourceSlot()) && lock.tryLock()) {
+                try {
+                    remove(tempKey);
+                } finally {
+                    lock.unlock();
+                }
+            }
+        }
+    }
+
+    private void remove(TempKey tempKey) throws RetryLaterException, InterruptedException {
+        ServerConnection node = routing.nodeOf(tempKey.slot()).connection();
+        node.selectDatabase(tempKey.database());
+        node.call("UNLINK", tempKey.name(selection.metadataKeys()));
+        node.resetDatabase(tempKey.database());
+        unregister(tempKey);
+    }
+
+    private void unregister(TempKey tempKey) throws RetryLaterException, InterruptedException {
+        routing.nodeOf(0)
+                .connection()
+                .call("HDEL", selection.metadataKeys().largeValueRegistryKey(), tempKey.toString());
+    }
+}

@@ -1,0 +1,101 @@
+package dev.lockstep.sync.internal.transfer.apply;
+
+import static dev.lockstep.format.internal.command.Resp.ascii;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.DivergenceException;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.state.CopyRegistry;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import java.util.Arrays;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Protects the function libraries of others in a target that a copy shares, because it has a name, filters or mappings. Such a copy removes
+ * no library, and replaces only its own.
+ */
+public final class SharedLibraries {
+    /* A copy claims a library with FUNCTION LOAD, without REPLACE, on the owner of slot 0, so only one copy can succeed. That copy records
+     * its ownership as the field "library:NAME" in its checkpoint hash of slot 0, and may replace the code later. No copy removes a
+     * library, since another source may have it too. */
+
+    private static final Pattern EXISTS = Pattern.compile("Library '(.+)' already exists");
+
+    private SharedLibraries() {}
+
+    /**
+     * Must precede the loading of a library with REPLACE. Does nothing for a copy that has the whole target.
+     *
+     * @throws OperatorNeededException if the target has other code under that name, which this copy has not brought
+     */
+    public static void claimLibrary(TargetNodes target, byte[] code) throws RetryLaterException, InterruptedException {
+        if (!target.selection().sharesTarget()) {
+            return;
+        }
+        ServerConnection node = target.recordsConnection();
+        String metadataKey = target.metadataKeys().checkpointKey(0);
+        RespCommand load = RespCommand.of(ascii("FUNCTION"), ascii("LOAD"), code);
+        Reply reply = node.callOrError(load);
+        Matcher exists = EXISTS.matcher(reply instanceof Reply.Failure failure ? failure.text() : "");
+        if (!exists.find()) {
+            String name = node.requireSuccess(reply, load).string();
+            // Clears stale claims: another copy may have owned a library of this name that an operator has deleted
+            // since.
+            for (String other : CopyRegistry.read(node).otherNames(target.metadataKeys())) {
+                node.callOrError("HDEL", new MetadataKeys(other).checkpointKey(0), "library:" + name);
+            }
+            node.call("HSET", metadataKey, "library:" + name, "1");
+            return;
+        }
+        String conflict = findConflict(node, target.metadataKeys(), exists.group(1), code);
+        if (conflict != null) {
+            throw new OperatorNeededException(conflict);
+        }
+    }
+
+    /** Why the copy may not put this library in place of the target's; null if it may. It only reads. */
+    public static @Nullable String findConflict(
+            ServerConnection node, MetadataKeys metadataKeys, String name, byte[] code)
+            throws RetryLaterException, InterruptedException {
+        // A conflict: this copy does not own the name, and the target has different code under it.
+        boolean differs = node.call("HGET", metadataKeys.checkpointKey(0), "library:" + name)
+                                .bytes()
+                        == null
+                && node.call("FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE").elements().stream()
+                        .anyMatch(library -> name.equals(
+                                        library.field("library_name").string())
+                                && !Arrays.equals(library.field("library_code").bytes(), code));
+        return differs
+                ? "The function library '" + name
+                        + "' on the target differs from the source's, and was not created by this sync. Make the two libraries identical, or run FUNCTION DELETE on the target if the library"
+                        + " is unused. Then restart sync"
+                : null;
+    }
+
+    /**
+     * Whether a FUNCTION command of the stream is to be sent.
+     *
+     * @throws DivergenceException if only a snapshot shows which libraries the command changes
+     */
+    public static boolean shouldForward(TargetNodes target, RespCommand command)
+            throws RetryLaterException, InterruptedException {
+        if (!target.selection().sharesTarget()) {
+            return true;
+        }
+        if (command.argEquals(1, "RESTORE")) {
+            throw new DivergenceException(
+                    "the source ran FUNCTION RESTORE, and the target may have function libraries of others");
+        }
+        if (!command.argEquals(1, "LOAD")) {
+            return false;
+        }
+        claimLibrary(target, command.bytes(command.argCount() - 1));
+        return true;
+    }
+}

@@ -1,0 +1,416 @@
+package dev.lockstep.sync.internal.transfer.apply;
+
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.command.TargetCapabilities;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.rdb.ConvertedValue;
+import dev.lockstep.format.internal.rdb.DumpPayload;
+import dev.lockstep.format.internal.rdb.FieldGrace;
+import dev.lockstep.format.internal.rdb.LibraryPayload;
+import dev.lockstep.format.internal.rdb.Loss;
+import dev.lockstep.format.internal.rdb.ProvisionalTimes;
+import dev.lockstep.format.internal.rdb.RawValue;
+import dev.lockstep.format.internal.rdb.RdbFormat;
+import dev.lockstep.format.internal.rdb.RdbSplitter;
+import dev.lockstep.format.internal.rdb.RdbString;
+import dev.lockstep.format.internal.rdb.RdbType;
+import dev.lockstep.format.internal.rdb.RestoreEncoding;
+import dev.lockstep.format.internal.rdb.SnapshotBytes;
+import dev.lockstep.format.internal.rdb.SnapshotMetadata;
+import dev.lockstep.sync.internal.transfer.target.ExpiryGrace;
+import dev.lockstep.sync.internal.transfer.target.SlotRouting;
+import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.topology.internal.KeySlot;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.util.EnumMap;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.locks.Lock;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import java.util.function.IntFunction;
+import java.util.function.LongConsumer;
+import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Copies one RDB snapshot to the target, sending each key to the node that owns its slot. The snapshot comes from a live source, or from a
+ * file that the user imports (a <em>load</em>). Confined to one thread.
+ */
+public final class SnapshotCopier {
+    /* Every command replaces its key, and no key occurs twice, so neither order nor repetition matters. The copy can therefore resume from
+     * any byte position before which all commands were acknowledged. That is safe until the first command of the replication stream has
+     * been applied. */
+
+    static final int KEYS_PER_PROGRESS_REPORT = 1 << 12;
+    private static final int BYTES_PER_PROGRESS_REPORT = 1 << 20;
+
+    /** Observes the keys and the progress of the copy. */
+    public interface Callbacks {
+        /**
+         * Called for each key of the snapshot, even before the resume position.
+         *
+         * @return false to skip the key
+         */
+        boolean acceptKey(int database, ByteBuffer key);
+
+        /**
+         * Called for each function library of the snapshot, even before the resume position.
+         *
+         * @param code null if it is too long
+         */
+        default void onLibrary(byte @Nullable [] code) throws RetryLaterException, InterruptedException {}
+
+        /** Whether the function library at the cursor is to be sent. */
+        default boolean shouldSendLibrary() {
+            return true;
+        }
+
+        /** Reports that a large value, which begins near {@code start}, has been read up to a position. None of it is sent yet. */
+        default void onValueRead(long start, long position) {}
+
+        /** Reports how much of the large value between two positions has been sent, under the rule of {@link ValueProgress}. */
+        default void onValueSent(long start, long end, double fraction)
+                throws RetryLaterException, InterruptedException {}
+
+        /** Reports that the target has acknowledged everything before this snapshot position. */
+        void onAcknowledged(long position) throws RetryLaterException, InterruptedException;
+    }
+
+    private final SlotRouting routing;
+    private final RdbFormat targetFormat;
+    /** For each RDB type, the type and version under which the target's RESTORE accepts it. */
+    private final Map<RdbType, RestoreEncoding> encodingsByType = new EnumMap<>(RdbType.class);
+
+    private final Function<RdbType, RestoreEncoding> encodingOf;
+    /** The cursor over the snapshot. Its current item is a key with its undecoded value, or a function library. */
+    private final RdbSplitter splitter;
+
+    private final Map<TargetNode, SnapshotWriter> writers = new LinkedHashMap<>();
+    private final int databaseCount;
+    private final KeySelection selection;
+    private final Set<Loss> allowedLosses;
+    private final Consumer<String> lossWarnings;
+    /** Builds values that are too large for one RESTORE under a temporary key, with several commands. */
+    private final LargeValueWriter largeValues;
+    /** Tests whether the target can load a module's data type, using one value of each type; null except in a dry run. */
+    private @Nullable ModuleTypeProbe moduleProbe;
+
+    private @Nullable SnapshotWriter lastWriter;
+
+    /** The current value, converted for the target; null until that is needed. */
+    private @Nullable ConvertedValue conversion;
+
+    private long keysRead;
+    private LongUnaryOperator keyExpiryMapper = ExpiryGrace::withGrace;
+    /** Postpones the expiry times of hash fields until a load has finished; null to write the original times. */
+    private @Nullable ProvisionalTimes provisionalFieldTimes;
+
+    /** Receives the writes in place of the target, so that they can be checked; null except in a dry run. */
+    private @Nullable DryRunSink dryRunSink;
+    /** Checks the target's free memory before each write; null if that is not checked. */
+    private @Nullable WriteAdmission admission;
+
+    private boolean wroteProvisionalFieldTimes;
+    private IntFunction<Lock> largeValueLocks = slot -> new ReentrantLock();
+    private boolean mayOverwrite = true;
+    private boolean unlinksFirst;
+    private ValueProgress valueProgress = ValueProgress.NONE;
+    private LongConsumer readObserver = position -> {};
+
+    /** Where the item begins whose end the cursor is looking for; {@code Long.MAX_VALUE} once it is found. */
+    private long scanStart;
+
+    /**
+     * @param targetFormat the target's own RDB format
+     * @param databaseCount the number of databases in the target
+     * @param selection the keys to copy, and their names in the target. Other keys are skipped
+     * @param allowedLosses the parts of values, such as hash field expiry times, that may be dropped if the target does not support them
+     * @param lossWarnings receives a warning for each part that is dropped, and for a value that blocks the target
+     */
+    public SnapshotCopier(
+            SnapshotBytes snapshot,
+            SlotRouting routing,
+            RdbFormat targetFormat,
+            int databaseCount,
+            KeySelection selection,
+            Set<Loss> allowedLosses,
+            Consumer<String> lossWarnings) {
+        this.allowedLosses = allowedLosses;
+        this.lossWarnings = lossWarnings;
+        this.largeValues = new LargeValueWriter(routing, selection, slot -> largeValueLocks.apply(slot), lossWarnings);
+        this.selection = selection;
+        this.databaseCount = databaseCount;
+        this.routing = routing;
+        this.targetFormat = targetFormat;
+        this.encodingOf = type -> RestoreEncoding.of(type, targetFormat);
+        this.splitter = new RdbSplitter(snapshot.observed(position -> readObserver.accept(position)));
+    }
+
+    /**
+     * Overrides how expiry times are written. By default keys get extra time, so that they do not expire during the copy, and hash fields
+     * do not.
+     *
+     * @param forKeys maps a key's expiry time to the time to write
+     * @param forFields null if hash fields keep their original times
+     */
+    public void setExpiryMapping(LongUnaryOperator forKeys, @Nullable ProvisionalTimes forFields) {
+        keyExpiryMapper = forKeys;
+        provisionalFieldTimes = forFields;
+    }
+
+    /** Sets the locks that concurrent copiers share, since each source slot has only one temporary key for building large values. */
+    public void setLargeValueLocks(IntFunction<Lock> shared) {
+        largeValueLocks = shared;
+    }
+
+    /**
+     * Says whether the target may hold keys of the snapshot. If so, their old values are freed in the background. If not, one command may
+     * write more keys.
+     */
+    public void setMayOverwrite(boolean overwrites) throws RetryLaterException, InterruptedException {
+        mayOverwrite = overwrites;
+        unlinksFirst = overwrites && largeValues.optionalCommands().unlinksBeforeOverwrite();
+    }
+
+    public void setAdmission(WriteAdmission newAdmission) {
+        admission = newAdmission;
+        largeValues.setAdmission(newAdmission);
+    }
+
+    /** Makes {@link #run} pass its writes to a sink instead of storing keys. It also probes module types at the target. */
+    public void enableDryRun(DryRunSink sink) {
+        dryRunSink = sink;
+        moduleProbe = new ModuleTypeProbe(routing, selection);
+    }
+
+    /** Whether any hash field was written with a provisional (postponed) expiry time, which must be corrected after the load. */
+    public boolean wroteProvisionalFieldTimes() {
+        return wroteProvisionalFieldTimes;
+    }
+
+    /** The snapshot's metadata, as far as it has been read. */
+    public SnapshotMetadata facts() {
+        return splitter.facts();
+    }
+
+    /** Whether the current key has an expiry time. May be called from {@link Callbacks#acceptKey}. */
+    public boolean currentKeyExpires() {
+        return splitter.expireAtMillis() >= 0;
+    }
+
+    public long keysRead() {
+        return keysRead;
+    }
+
+    /**
+     * Copies everything after the resume position, blocking for bytes that have not arrived yet.
+     *
+     * @throws OperatorNeededException if the target cannot store a value, or the snapshot is damaged
+     */
+    public void run(long resumePosition, Callbacks callbacks)
+            throws IOException, InterruptedException, RetryLaterException {
+        valueProgress =
+                fraction -> callbacks.onValueSent(splitter.value().startPosition(), splitter.position(), fraction);
+        readObserver = position -> {
+            if (position - scanStart > BYTES_PER_PROGRESS_REPORT) {
+                callbacks.onValueRead(scanStart, position);
+            }
+        };
+        long reportedPosition = 0;
+        try {
+            for (RdbSplitter.Item item = nextItem(); item != RdbSplitter.Item.END; item = nextItem()) {
+                boolean isKey = item == RdbSplitter.Item.KEY;
+                boolean accepted = !isKey || isSelected();
+                if (isKey && accepted) {
+                    RdbString key = splitter.key();
+                    // If the source was itself the target of a sync job, it has that job's metadata keys. Skip them,
+                    // except for the job's temporary keys if this load needs those.
+                    accepted = callbacks.acceptKey(splitter.db(), ByteBuffer.wrap(key.data(), key.from(), key.length()))
+                            && (!SnapshotInspector.isMetadataKey(splitter.db(), key)
+                                    || selection.mapping().staging().loadsTempKey(SnapshotInspector.copyBytes(key)));
+                } else if (!isKey) {
+                    // A function library. If its code cannot be decoded in memory, only a dry run reads it.
+                    RdbString code = splitter.value().decodeString(Integer.MAX_VALUE);
+                    callbacks.onLibrary(
+                            code != null
+                                    ? SnapshotInspector.copyBytes(code)
+                                    : dryRunSink != null ? LibraryPayload.code(splitter.value()) : null);
+                }
+                if (accepted && splitter.position() > resumePosition) {
+                    if (isKey) {
+                        sendKey();
+                    } else if (callbacks.shouldSendLibrary()) {
+                        sendFunctions();
+                    }
+                }
+                if (++keysRead % KEYS_PER_PROGRESS_REPORT == 0
+                        || splitter.position() - reportedPosition > BYTES_PER_PROGRESS_REPORT) {
+                    reportedPosition = splitter.position();
+                    callbacks.onAcknowledged(Math.max(resumePosition, acknowledgedPosition()));
+                }
+            }
+            for (TargetNode primary : routing.all()) {
+                writer(primary).flushAndAwait(splitter.position());
+            }
+        } finally {
+            writers.values().forEach(SnapshotWriter::discard);
+        }
+    }
+
+    private RdbSplitter.Item nextItem() throws IOException, InterruptedException {
+        scanStart = splitter.position();
+        RdbSplitter.Item item = splitter.next();
+        scanStart = Long.MAX_VALUE;
+        return item;
+    }
+
+    private boolean isSelected() {
+        RdbString key = splitter.key();
+        if (splitter.isKeyTruncated() && !selection.maySelectSourceKeyWithPrefix(splitter.db(), key.copy())) {
+            return false;
+        }
+        splitter.requireWholeKey(", or leave the key out with --exclude 'PREFIX*'");
+        return selection.isAll()
+                || selection.selectsSourceKey(DatabaseKey.of(splitter.db(), SnapshotInspector.copyBytes(key)));
+    }
+
+    /**
+     * Writes the current key in one of three ways: unchanged, converted for the target, or built piece by piece. A dry run makes the same
+     * choice, but reports to its sink.
+     */
+    private void sendKey() throws IOException, InterruptedException, RetryLaterException {
+        conversion = null;
+        RestoreEncoding encoding =
+                encodingsByType.computeIfAbsent(splitter.value().type(), encodingOf);
+        RdbString key = selection.mapping().renamesKeys()
+                ? RdbString.of(selection.nameAtTarget(SnapshotInspector.copyBytes(splitter.key())))
+                : splitter.key();
+        int database = selection.databaseAtTarget(splitter.db());
+        if (database >= databaseCount) {
+            throw new OperatorNeededException("Cannot copy the key '" + SnapshotInspector.displayName(key)
+                    + "' to database "
+                    + database + ": " + TargetCapabilities.missingDatabaseText(routing.isSharded(), databaseCount));
+        }
+        int slot = routing.isSharded() ? KeySlot.of(key.data(), key.from(), key.length()) : 0;
+        long expireAtMillis = splitter.expireAtMillis() < 0 ? -1 : mapExpiryMillis(key, splitter.expireAtMillis());
+        SnapshotWriter writer = writer(routing.nodeOf(slot));
+        RawValue value = splitter.value();
+        if (moduleProbe != null && moduleProbe.unprobedType(value) != null) {
+            SnapshotInspector.probeModuleType(splitter, conversion(), moduleProbe);
+        }
+        // Not null if the value's type has field expiry times and these must be postponed, which requires re-encoding
+        // the value.
+        ProvisionalTimes provisional = FieldGrace.appliesTo(value.type()) ? provisionalFieldTimes : null;
+        DryRunSink sink = dryRunSink;
+        // The memory check, if there is one, may require that the value is written in pieces.
+        boolean mayWriteWhole = admission == null
+                || !admission.appliesTo(writer.primary())
+                || admission.admitValue(
+                        writer.primary(),
+                        key.length(),
+                        conversion(),
+                        () -> writer.flushAndAwait(value.startPosition()));
+        // A dry run checks the RESTORE, to which the pieces fall back.
+        boolean isSlow =
+                sink == null && value.mayBeSlowToRestore() && conversion().isSplittable();
+        // Fast path: the target accepts the snapshot's bytes unchanged, in one command.
+        if (provisional == null
+                && !isSlow
+                && mayWriteWhole
+                && value.isRestorableAsIs(encoding)
+                && (largeValues.fitsInOnePayload(writer.primary(), value.payloadLength())
+                        || largeValues.shouldTryOversizedPayload(writer.primary(), value.type()))) {
+            if (sink == null) {
+                writer.writeKey(database, slot, key, value, encoding, expireAtMillis);
+            } else {
+                byte[] name = SnapshotInspector.copyBytes(key);
+                boolean isPlainString =
+                        expireAtMillis < 0 && value.decodeString(SnapshotWriter.MAX_MSET_VALUE_BYTES) != null;
+                sink.onSnapshotValue(slot, database, name, conversion(), expireAtMillis, /* needsPieces= */ false);
+                sink.onWholeKeyWrite(slot, database, name, isPlainString, value.payloadLength());
+            }
+            return;
+        }
+        // Otherwise convert the value, and build it piecewise if it is too large for one RESTORE.
+        ConvertedValue converted = conversion();
+        converted.warnings().forEach(lossWarnings);
+        if (provisional != null) {
+            ConvertedValue postponed = SnapshotInspector.withFieldGrace(splitter, converted, provisional);
+            wroteProvisionalFieldTimes |= postponed != converted;
+            converted = postponed;
+        }
+        boolean fitsInOnePayload = mayWriteWhole && largeValues.fitsInOnePayload(writer.primary(), converted.length());
+        if (sink != null) {
+            byte[] name = SnapshotInspector.copyBytes(key);
+            if (fitsInOnePayload) {
+                sink.onWholeKeyWrite(slot, database, name, false, converted.length());
+            } else {
+                largeValues.dryRun(database, name, converted, sink);
+            }
+            sink.onSnapshotValue(slot, database, name, converted, expireAtMillis, !fitsInOnePayload);
+            return;
+        }
+        if (isSlow || !fitsInOnePayload) {
+            // The large value writer uses two connections directly: that of the key's node, and that of the owner of
+            // slot 0, where it registers its temporary key. Flushing completes their batches and selects database 0.
+            writer(routing.nodeOf(0)).flushAndAwait(value.startPosition());
+            writer.flushAndAwait(value.startPosition());
+            DatabaseKey name = DatabaseKey.of(database, SnapshotInspector.copyBytes(key));
+            if (largeValues.put(
+                    new LargeValueWriter.Write(name, converted, expireAtMillis, fitsInOnePayload), valueProgress)) {
+                return;
+            }
+        }
+        writer.writeConvertedKey(database, value.startPosition(), key, converted, expireAtMillis);
+    }
+
+    private ConvertedValue conversion() throws IOException, InterruptedException, RetryLaterException {
+        if (conversion == null) {
+            conversion = SnapshotInspector.convert(splitter, targetFormat, allowedLosses);
+        }
+        return conversion;
+    }
+
+    private SnapshotWriter writer(TargetNode primary) {
+        SnapshotWriter writer = lastWriter;
+        if (writer == null || writer.primary() != primary) {
+            writer = writers.computeIfAbsent(
+                    primary, node -> new SnapshotWriter(node, false, mayOverwrite, unlinksFirst, valueProgress));
+            lastWriter = writer;
+        }
+        return writer;
+    }
+
+    private long mapExpiryMillis(RdbString key, long expireAtMillis) {
+        try {
+            return keyExpiryMapper.applyAsLong(expireAtMillis);
+        } catch (OperatorNeededException e) {
+            throw SnapshotInspector.errorForKey(splitter.db(), SnapshotInspector.copyBytes(key), e);
+        }
+    }
+
+    private void sendFunctions() throws IOException, InterruptedException, RetryLaterException {
+        RestoreEncoding encoding = RestoreEncoding.of(splitter.value().type(), targetFormat);
+        if (!encoding.isAccepted()) {
+            throw DumpPayload.librariesRefused(encoding);
+        }
+        for (TargetNode primary : routing.all()) {
+            writer(primary).writeFunctions(splitter.value(), encoding);
+        }
+    }
+
+    /** The snapshot position before which the target has acknowledged all commands. */
+    private long acknowledgedPosition() {
+        long position = splitter.position();
+        for (SnapshotWriter writer : writers.values()) {
+            position = writer.acknowledgedPosition(position);
+        }
+        return position;
+    }
+}

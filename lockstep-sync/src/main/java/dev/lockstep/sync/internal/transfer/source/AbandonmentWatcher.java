@@ -1,0 +1,263 @@
+package dev.lockstep.sync.internal.transfer.source;
+
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.server.ShardNodes;
+import dev.lockstep.sync.internal.transfer.source.AbandonmentPolicy.Activity;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.internal.Causes;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Detects that the source server that a copy or backup reads (the followed server) is abandoned: the application writes to another primary.
+ * A flush of an abandoned server must not reach the target. Thread-safe.
+ *
+ * <p>There are two cases. Either the copy has followed a promoted replica, while the application still uses the former primary that the URI
+ * names. Or the URI's address now leads to another server. Only standalone sources are watched, since Sentinel and Redis Cluster demote a
+ * second primary.
+ */
+public final class AbandonmentWatcher implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(AbandonmentWatcher.class);
+    private static final long POLL_MILLIS = 500;
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
+
+    /** Compares the write activity of the followed server with that of one former primary. */
+    private final class PrimaryPair {
+        final NodeAddress followed;
+        /** Declares the followed server abandoned if the former primary gets client writes, and remembers whether it was flushed since. */
+        final AbandonmentPolicy policy = new AbandonmentPolicy();
+        /** Detects client writes and flushes from INFO counters. The null means that no earlier run ID is known. */
+        final WriteProbe followedProbe = new WriteProbe(connections, null);
+        /** The same probe for the former primary, which the source URI names. */
+        final WriteProbe uriProbe;
+
+        PrimaryPair(NodeAddress uriServer, NodeAddress followed) {
+            this.followed = followed;
+            this.uriProbe = new WriteProbe(connections, primaryRunIds.get(uriServer));
+        }
+    }
+
+    private final ServerAccess source;
+    private final String commandName;
+    private final LongSupplier nanoClock;
+    private final SourceNodes connections;
+    /**
+     * Detects the second case: new connections to the address reach another primary, while the copy's open connections stay with the
+     * followed server.
+     */
+    private final SourceMoveDetector addressMoves;
+
+    private final Thread thread = new Thread(this::pollUntilClosed, "lockstep-abandonment");
+
+    /** By the address of the former primary. */
+    private final Map<NodeAddress, PrimaryPair> pairs = new HashMap<>();
+
+    /** The last run ID seen at each address that has been the followed primary. An entry is removed when its server becomes a replica. */
+    private final Map<NodeAddress, @Nullable String> primaryRunIds = new HashMap<>();
+
+    private boolean addressHasMoved;
+    private volatile @Nullable Message problem;
+
+    /**
+     * Whether a flush is being held back. Stays set after {@link #problem} clears: if the application's server dies next, the target has
+     * the last copy of its data.
+     */
+    private volatile boolean isFlushBlocked;
+
+    private AbandonmentWatcher(ServerAccess source, String commandName, LongSupplier nanoClock) {
+        this.source = source;
+        this.commandName = commandName;
+        this.nanoClock = nanoClock;
+        this.connections = new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, TIMEOUT);
+        this.addressMoves = new SourceMoveDetector(
+                new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, TIMEOUT), nanoClock.getAsLong());
+    }
+
+    /**
+     * @param commandName what the messages tell the operator to restart
+     * @param nanoClock monotonic nanoseconds
+     */
+    public static AbandonmentWatcher start(ServerAccess source, String commandName, LongSupplier nanoClock) {
+        AbandonmentWatcher watcher = new AbandonmentWatcher(source, commandName, nanoClock);
+        if (watcher.isStandalone()) {
+            watcher.thread.setDaemon(true);
+            watcher.thread.start();
+        }
+        return watcher;
+    }
+
+    private boolean isStandalone() {
+        return source.deployment().mode() == Deployment.Mode.STANDALONE;
+    }
+
+    private void pollUntilClosed() {
+        try {
+            while (true) {
+                pollAddressAndPrimaries();
+                Thread.sleep(POLL_MILLIS);
+            }
+        } catch (InterruptedException e) {
+            // closed
+        }
+    }
+
+    private void pollAddressAndPrimaries() throws InterruptedException {
+        try {
+            Node followed = source.shards().get(0).primary();
+            if (followed != null && source.deployment().seeds().contains(followed.address())) {
+                addressMoves.pollIfDue(followed, nanoClock.getAsLong());
+            }
+            poll();
+        } catch (RuntimeException e) { // one odd reply must not freeze the verdict
+            LOG.warn(
+                    "Cannot check whether the application has moved to another primary: {}; retrying",
+                    Causes.message(e));
+        }
+    }
+
+    /** Checks both cases, and updates {@code problem}. */
+    private synchronized void poll() throws InterruptedException {
+        Shard shard = isStandalone() ? source.shards().get(0) : null;
+        Node followed = shard == null ? null : shard.primary();
+        if (shard == null || followed == null) {
+            return; // the verdict stands until the next primary is known
+        }
+        List<Node> formerPrimaries = formerPrimaries(shard, followed);
+        pairs.keySet().retainAll(formerPrimaries.stream().map(Node::address).toList());
+        pairs.values().removeIf(pair -> !pair.followed.equals(followed.address()));
+        addressHasMoved = addressMoves.isAbandoned(followed);
+        Message newProblem =
+                addressHasMoved ? Message.of("sync.source.address-moved", followed.address(), commandName) : null;
+        for (Node former : formerPrimaries) {
+            PrimaryPair pair =
+                    pairs.computeIfAbsent(former.address(), address -> new PrimaryPair(address, followed.address()));
+            if (former.reachable() || pair.policy.isAbandoned()) {
+                Activity atFollowed = pair.followedProbe.poll(followed);
+                Activity atFormer = pair.uriProbe.poll(former);
+                pair.policy.update(atFormer, atFollowed, nanoClock.getAsLong());
+                if (atFormer != Activity.UNREACHABLE) {
+                    primaryRunIds.replace(former.address(), former.runId());
+                }
+            } else {
+                pairs.remove(former.address()); // otherwise an old flush would look recent when polling resumes
+            }
+            if (pair.policy.isAbandoned()) {
+                newProblem = Message.of("sync.source.two-primaries", former.address(), followed.address(), commandName);
+            }
+        }
+        problem = newProblem;
+        // No other primary is left, so flushes may be applied again.
+        if (formerPrimaries.isEmpty() && !addressMoves.leadsElsewhere()) {
+            isFlushBlocked = false;
+        }
+        if (pairs.isEmpty()) {
+            connections.close();
+        }
+    }
+
+    /** The servers that the URI names and that may still act as primaries, other than the followed server. */
+    private List<Node> formerPrimaries(Shard shard, Node followed) {
+        primaryRunIds.put(followed.address(), followed.runId());
+        for (Node node : shard.replicas()) {
+            if (node.info() != null && node.info().role() != Role.PRIMARY) {
+                primaryRunIds.remove(node.address());
+            }
+        }
+        List<NodeAddress> seeds = source.deployment().seeds();
+        return ShardNodes.formerPrimaries(shard, seeds)
+                // A URI may list a replica beside its primary, and somebody may have detached that replica.
+                .filter(node -> !seeds.contains(followed.address()) || primaryRunIds.containsKey(node.address()))
+                .filter(node -> node.runId() == null || !node.runId().equals(followed.runId()))
+                .toList();
+    }
+
+    /** A message for the operator, with the cause and the remedy; null unless the followed server is abandoned. Never blocks. */
+    public @Nullable Message problem() {
+        return problem;
+    }
+
+    /**
+     * Call it before a snapshot is applied. It polls first.
+     *
+     * @throws RetryLaterException while the followed server is abandoned
+     */
+    public synchronized void checkNotAbandoned() throws RetryLaterException, InterruptedException {
+        poll();
+        if (problem != null || isFlushBlocked) {
+            throw pausedException();
+        }
+    }
+
+    /**
+     * Call it before a flush is applied. If the followed server is abandoned, it throws, and keeps throwing until the other primary is
+     * demoted.
+     */
+    public synchronized void checkBeforeFlush() throws RetryLaterException, InterruptedException {
+        poll();
+        if (problem != null || isFlushBlocked) {
+            throw blockFlush();
+        }
+    }
+
+    /**
+     * The check for a key-by-key copy, which sees a flush only as missing keys. Call it between reading values and writing them.
+     *
+     * @param hasMissingKeys whether some keys were missing at the source, and would be deleted in the target
+     * @throws RetryLaterException while the followed server is abandoned, if it may have been flushed since
+     */
+    public void checkNotFlushed(boolean hasMissingKeys) throws RetryLaterException, InterruptedException {
+        if (problem == null && !isFlushBlocked && !(hasMissingKeys && isStandalone())) {
+            return;
+        }
+        synchronized (this) {
+            poll();
+            // Block until the other primary is gone if a flush was seen. After an address move the followed server
+            // cannot be queried, so missing keys count as a flush.
+            if (isFlushBlocked
+                    || (hasMissingKeys && addressHasMoved)
+                    || pairs.values().stream().anyMatch(pair -> pair.policy.isFlushed())) {
+                throw blockFlush();
+            }
+            // If the server's counters cannot show a flush, pause only while it is abandoned.
+            if (hasMissingKeys
+                    && pairs.values().stream()
+                            .anyMatch(pair -> pair.policy.isAbandoned() && !pair.followedProbe.canDetectFlushes())) {
+                throw pausedException();
+            }
+        }
+    }
+
+    private RetryLaterException blockFlush() {
+        isFlushBlocked = true;
+        return pausedException();
+    }
+
+    private RetryLaterException pausedException() {
+        return new RetryLaterException(
+                Message.of("sync.source.flush-blocked", problem != null ? problem : Message.of("sync.source.flushed")));
+    }
+
+    /** Its connections end with the {@link ServerAccess}. */
+    @Override
+    public void close() {
+        thread.interrupt();
+        try {
+            thread.join();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+}

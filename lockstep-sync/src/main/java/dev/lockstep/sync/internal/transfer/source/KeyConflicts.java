@@ -1,0 +1,107 @@
+package dev.lockstep.sync.internal.transfer.source;
+
+import static dev.lockstep.format.internal.command.Resp.ascii;
+
+import dev.lockstep.format.internal.command.KeySelection;
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.key.KeyText;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ScanPage;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.topology.internal.Keyspace;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds keys of a source primary that would collide in the target under the user's mapping of databases and key prefixes. It only reads.
+ */
+public final class KeyConflicts {
+
+    private static final int MAX_REPORTED = 10;
+
+    private KeyConflicts() {}
+
+    /** The first few conflicts, as text for the user; null if there is none. Scans the keys, unless none can conflict. */
+    public static @Nullable String find(ServerConnection node, KeySelection selection)
+            throws RetryLaterException, InterruptedException {
+        if (selection.mapping().isIdentity()) {
+            return null;
+        }
+        List<Integer> unscanned = new ArrayList<>(node.keyspace().stream()
+                .sorted(Comparator.comparingLong(Keyspace::keys)) // so the largest of merged databases needs no scan
+                .map(Keyspace::database)
+                .filter(selection::hasSourceDatabase)
+                .toList());
+        Set<String> conflicts = new LinkedHashSet<>();
+        while (!unscanned.isEmpty()) {
+            int database = unscanned.remove(/* index */ 0);
+            List<Integer> merged = selection.mergedWith(database).stream()
+                    .filter(unscanned::contains)
+                    .toList();
+            if (!merged.isEmpty() || selection.mapping().mayConflict()) {
+                scan(node, database, merged, selection, conflicts);
+            }
+        }
+        return conflicts.isEmpty()
+                ? null
+                : String.join("; ", conflicts.stream().limit(MAX_REPORTED).toList())
+                        + (conflicts.size() > MAX_REPORTED ? "; and more" : "");
+    }
+
+    private static void scan(
+            ServerConnection node, int database, List<Integer> merged, KeySelection selection, Set<String> conflicts)
+            throws RetryLaterException, InterruptedException {
+        String cursor = ScanPage.START;
+        do {
+            ScanPage page = node.scanLargePage(database, cursor);
+            cursor = page.cursor();
+            List<byte[]> keys = page.keys().stream()
+                    .filter(key -> selection.selectsSourceKey(DatabaseKey.of(database, key)))
+                    .toList();
+            keys.stream()
+                    .map(selection.mapping()::findConflict)
+                    .filter(Objects::nonNull)
+                    .forEach(conflicts::add);
+            for (int other : merged) {
+                // Keeps the keys that exist in the other database, and then confirms that they still exist in this
+                // database.
+                for (byte[] key : existingKeys(node, database, existingKeys(node, other, keys))) {
+                    conflicts.add(describeCollision(key, database, other));
+                }
+            }
+        } while (!cursor.equals(ScanPage.START) && conflicts.size() <= MAX_REPORTED);
+    }
+
+    /** Those of these keys that exist in a database. */
+    public static List<byte[]> existingKeys(ServerConnection node, int database, List<byte[]> keys)
+            throws RetryLaterException, InterruptedException {
+        List<byte[]> existing = new ArrayList<>();
+        if (!keys.isEmpty()) {
+            // A server of a cluster answers with a redirection if it has given the key's slot away.
+            List<Reply> replies = node.callInDatabase(
+                    database,
+                    keys.stream()
+                            .map(key -> RespCommand.of(ascii("EXISTS"), key))
+                            .toList(),
+                    error -> error.code().isRedirect());
+            for (int i = 0; i < keys.size(); i++) {
+                if (replies.get(i).number(0) > 0) {
+                    existing.add(keys.get(i));
+                }
+            }
+        }
+        return existing;
+    }
+
+    public static String describeCollision(byte[] key, int one, int other) {
+        return "the key '" + KeyText.abbreviate(key) + "' exists in both databases " + Math.min(one, other) + " and "
+                + Math.max(one, other) + ", which are mapped to the same target database";
+    }
+}

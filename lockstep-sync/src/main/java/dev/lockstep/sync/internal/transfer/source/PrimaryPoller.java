@@ -1,0 +1,237 @@
+package dev.lockstep.sync.internal.transfer.source;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.server.ServerLink;
+import dev.lockstep.sync.internal.transfer.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.transfer.spool.PollsFile;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.Shard;
+import io.netty.channel.EventLoop;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Polls a shard's primary for its clock and replication offset, and for a copy of a cluster also for its slots. It runs on an event loop,
+ * so it continues while the stream's reader is blocked. Thread-safe.
+ */
+public final class PrimaryPoller implements AutoCloseable {
+
+    private static final long INTERVAL_MILLIS = 200;
+
+    /** Extra polls are this far apart, or further if they would exceed the rate: the reply grows with the cluster. */
+    private static final long MIN_EXTRA_INTERVAL_MILLIS = 25;
+
+    private static final int MAX_EXTRA_BYTES_PER_MILLI = 100;
+    private static final int TICKS_BETWEEN_CONNECTS = 5;
+    private static final String CLIENT_NAME = "lockstep-lag";
+    private static final RespCommand TIME = RespCommand.of("TIME");
+    private static final RespCommand INFO = RespCommand.of("INFO", "replication");
+    private static final RespCommand NODES = RespCommand.of("CLUSTER", "NODES");
+
+    private final ServerAccess source;
+    private final ServerLinkOpener opener;
+    private final String shard;
+    private final LongSupplier wallClockMillis;
+    private final LongSupplier nanoClock;
+    private final PrimaryPolls polls;
+    private final PrimaryTimeline timeline;
+
+    /** Null unless the polls are those of a copy. */
+    private final @Nullable PollsFile file;
+
+    private final AtomicBoolean isExtraPollDue = new AtomicBoolean();
+    private volatile long extraIntervalMillis = MIN_EXTRA_INTERVAL_MILLIS;
+    private final EventLoop loop;
+    private volatile boolean closed;
+
+    // Confined to the event loop.
+    private @Nullable ServerLink link;
+    private boolean connecting;
+    private boolean refusesTime;
+    private long lastPollNanos;
+    private boolean hasUnsavedReply;
+    private String serverVersion = "";
+
+    /** The ticks since the last reply or attempt to connect. */
+    private int idleTicks = TICKS_BETWEEN_CONNECTS;
+
+    PrimaryPoller(
+            ServerAccess source,
+            ServerLinkOpener opener,
+            String shard,
+            PrimaryPolls polls,
+            @Nullable PollsFile file,
+            LongSupplier nanoClock,
+            LongSupplier wallClockMillis) {
+        this.source = source;
+        this.opener = opener;
+        this.shard = shard;
+        this.wallClockMillis = wallClockMillis;
+        this.nanoClock = nanoClock;
+        this.polls = polls;
+        this.timeline = polls.timeline();
+        this.file = file;
+        this.loop = source.nextLoop();
+        loop.execute(this::tick);
+    }
+
+    public PrimaryTimeline timeline() {
+        return timeline;
+    }
+
+    public PrimaryPolls polls() {
+        return polls;
+    }
+
+    /** Requests a poll before the next regular one. */
+    public void pollSoon() {
+        if (!closed && isExtraPollDue.compareAndSet(false, true)) {
+            loop.execute(this::pollWhenDue);
+        }
+    }
+
+    /** How long {@link #pollSoon} may wait. */
+    public long extraIntervalMillis() {
+        return extraIntervalMillis;
+    }
+
+    private void pollWhenDue() {
+        long waitNanos = lastPollNanos + TimeUnit.MILLISECONDS.toNanos(extraIntervalMillis) - nanoClock.getAsLong();
+        if (link != null && waitNanos > 0) {
+            loop.schedule(this::pollWhenDue, waitNanos, TimeUnit.NANOSECONDS);
+            return;
+        }
+        isExtraPollDue.set(false);
+        if (link != null && !link.isLost() && timeline.replyDelayMillis() == 0) {
+            poll(link);
+        }
+    }
+
+    private void tick() {
+        if (closed) {
+            disconnect();
+            return;
+        }
+        loop.schedule(this::tick, INTERVAL_MILLIS, TimeUnit.MILLISECONDS);
+        idleTicks++;
+        Shard current = source.shard(shard);
+        Node primary = current == null ? null : current.primary();
+        if (primary != null && primary.version() != null) {
+            serverVersion = primary.version();
+        }
+        if (file != null && hasUnsavedReply) {
+            hasUnsavedReply = false;
+            file.write(polls.encode(serverVersion, nanoClock.getAsLong(), wallClockMillis.getAsLong()));
+        }
+        if (link != null && !isUsable(link, primary)) {
+            disconnect();
+        }
+        if (link != null) {
+            poll(link);
+        } else if (primary != null && !connecting && idleTicks >= TICKS_BETWEEN_CONNECTS) {
+            connect(primary.address());
+        }
+    }
+
+    private boolean isUsable(ServerLink open, @Nullable Node primary) {
+        return !open.isLost()
+                && primary != null
+                && primary.address().equals(open.node())
+                && (idleTicks - 1) * INTERVAL_MILLIS
+                        <= source.deployment().timeout().toMillis();
+    }
+
+    /** Ignores a failure, because the topology reports an unreachable primary. */
+    private void connect(NodeAddress primary) {
+        connecting = true;
+        opener.open(loop, primary, CLIENT_NAME, reason -> {})
+                .whenCompleteAsync(
+                        (opened, failure) -> {
+                            connecting = false;
+                            idleTicks = 0;
+                            link = opened;
+                            if (closed) {
+                                disconnect();
+                            } else if (opened != null) {
+                                poll(opened);
+                            }
+                        },
+                        loop);
+    }
+
+    /** Does not wait for earlier replies, so that a slow link is sampled as often as a fast one. */
+    private void poll(ServerLink open) {
+        long sentNanos = nanoClock.getAsLong();
+        lastPollNanos = sentNanos;
+        timeline.onPollSent();
+        long[] serverMillis = {wallClockMillis.getAsLong()};
+        if (!refusesTime) {
+            open.sendCommand(TIME, reply -> {
+                if (reply instanceof Reply.Failure failure) {
+                    refusesTime = !failure.isTransient();
+                } else {
+                    serverMillis[0] = ExpiryQuery.parseTimeMillis(reply);
+                }
+            });
+        }
+        if (file == null || !source.isSharded()) {
+            open.sendCommand(INFO, info -> onReplies(open, info, null, sentNanos, serverMillis[0]));
+        } else {
+            Reply[] info = {Reply.Nil.NIL};
+            open.sendCommand(INFO, reply -> info[0] = reply);
+            open.sendCommand(NODES, nodes -> onReplies(open, info[0], nodes, sentNanos, serverMillis[0]));
+        }
+    }
+
+    private void onReplies(ServerLink open, Reply info, @Nullable Reply nodes, long sentNanos, long serverMillis) {
+        if (open != link) {
+            return;
+        }
+        idleTicks = 0;
+        Position position = info.primaryPosition();
+        if (position == null || (nodes != null && !recordSlots(position, sentNanos, nodes))) {
+            disconnect();
+        } else {
+            timeline.onReply(position, serverMillis);
+            hasUnsavedReply = true;
+        }
+    }
+
+    private boolean recordSlots(Position position, long sentNanos, Reply nodes) {
+        String text = nodes.string();
+        if (text == null || nodes instanceof Reply.Failure) {
+            return false;
+        }
+        extraIntervalMillis = Math.min(
+                INTERVAL_MILLIS, Math.max(MIN_EXTRA_INTERVAL_MILLIS, text.length() / MAX_EXTRA_BYTES_PER_MILLI));
+        try {
+            if (polls.slots().record(position, sentNanos, text)) {
+                pollSoon(); // a promotion cannot order the writes that follow the last poll
+            }
+            return true;
+        } catch (IllegalArgumentException e) {
+            return false; // the copy's own query of the slots reports it
+        }
+    }
+
+    private void disconnect() {
+        if (link != null) {
+            link.close();
+            link = null;
+        }
+        timeline.onDisconnected();
+    }
+
+    /** The connection closes at the next tick, or with the event loop. */
+    @Override
+    public void close() {
+        closed = true;
+    }
+}

@@ -1,0 +1,153 @@
+package dev.lockstep.sync.internal.transfer.spool;
+
+import dev.lockstep.topology.internal.AtomicRename;
+import dev.lockstep.topology.internal.OwnerOnly;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.security.SecureRandom;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.zip.CRC32C;
+
+/**
+ * The metadata file of a {@link Generation}: one buffered snapshot with the replication stream after it. Immutable; replaced atomically on
+ * disk.
+ *
+ * @param origin where its stream begins, which is the position of its snapshot
+ * @param snapshotBytes the size of the snapshot; {@link #ARRIVING}, or {@link #NONE} if the stream began without one or the snapshot is not
+ *     needed any more
+ * @param id a random id of the snapshot
+ * @param lineage the replication IDs that its stream has had, in order
+ */
+public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, List<Section> lineage) {
+
+    static final long ARRIVING = -1;
+    static final long NONE = -2;
+
+    private static final SecureRandom IDS = new SecureRandom();
+    private static final String FILE = "record";
+    private static final String FORMAT = "lockstep-spool 1";
+
+    /** From this offset on, the stream has this replication ID. */
+    record Section(String replicationId, long from) {}
+
+    public SpoolRecord {
+        lineage = List.copyOf(lineage);
+    }
+
+    static SpoolRecord initial(StreamStart origin, long snapshotBytes) {
+        String id = Long.toHexString(IDS.nextLong());
+        return new SpoolRecord(
+                origin, snapshotBytes, id, List.of(new Section(origin.replicationId(), origin.offset())));
+    }
+
+    SpoolRecord withSnapshot(long bytes) {
+        return new SpoolRecord(origin, bytes, id, lineage);
+    }
+
+    SpoolRecord withReplicationId(String replicationId, long from) {
+        List<Section> longer = new ArrayList<>(lineage);
+        longer.add(new Section(replicationId, from));
+        return new SpoolRecord(origin, snapshotBytes, id, longer);
+    }
+
+    String replicationId() {
+        return lineage.get(lineage.size() - 1).replicationId();
+    }
+
+    /** The latest replication ID that begins at or before an offset. */
+    String replicationIdAt(long offset) {
+        String replicationId = lineage.get(0).replicationId();
+        for (Section section : lineage) {
+            replicationId = section.from() <= offset ? section.replicationId() : replicationId;
+        }
+        return replicationId;
+    }
+
+    /** Whether the stream passes through a position, at or before {@code end}. */
+    boolean contains(String replicationId, long offset, long end) {
+        for (int i = 0; i < lineage.size(); i++) {
+            long until = i + 1 < lineage.size() ? lineage.get(i + 1).from() : end;
+            if (lineage.get(i).replicationId().equals(replicationId)
+                    && offset >= lineage.get(i).from()
+                    && offset <= until) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Writes a temporary file, syncs it to disk, and renames it over the old record. */
+    void write(Path folder) throws IOException {
+        StringBuilder text = new StringBuilder();
+        text.append(FORMAT).append('\n');
+        text.append("origin ").append(origin.replicationId()).append(' ').append(origin.offset());
+        text.append(' ').append(origin.database()).append('\n');
+        text.append("snapshot ").append(snapshotBytes).append('\n');
+        text.append("id ").append(id).append('\n');
+        for (Section section : lineage) {
+            text.append("history ")
+                    .append(section.replicationId())
+                    .append(' ')
+                    .append(section.from())
+                    .append('\n');
+        }
+        String sum = checksum(text.toString());
+        text.append("crc32c ").append(sum).append('\n');
+        Path draft = folder.resolve(FILE + ".tmp");
+        try (FileChannel channel = OwnerOnly.open(
+                draft, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.WRITE)) {
+            ByteBuffer bytes = ByteBuffer.wrap(text.toString().getBytes(StandardCharsets.US_ASCII));
+            while (bytes.hasRemaining()) {
+                channel.write(bytes);
+            }
+            channel.force(true);
+        }
+        AtomicRename.rename(draft, folder.resolve(FILE));
+        Disk.forceDirectory(folder);
+    }
+
+    /** Reads the record in a folder; throws if it is missing or damaged. */
+    public static SpoolRecord read(Path folder) throws IOException {
+        Path file = folder.resolve(FILE);
+        String text = Files.readString(file, StandardCharsets.US_ASCII);
+        int sum = text.lastIndexOf("crc32c ");
+        if (!text.startsWith(FORMAT + "\n")) {
+            throw new IOException(
+                    file + " does not begin with '" + FORMAT + "'; it was written by another version of Lockstep");
+        }
+        if (sum < 0 || !text.substring(sum).equals("crc32c " + checksum(text.substring(0, sum)) + "\n")) {
+            throw new IOException(file + " is corrupt: checksum mismatch");
+        }
+        List<Section> lineage = new ArrayList<>();
+        StreamStart origin = new StreamStart("", 0, 0);
+        long snapshotBytes = NONE;
+        String id = "";
+        for (String line : text.substring(0, sum).lines().skip(1).toList()) {
+            String[] words = line.split(" ", -1);
+            switch (words[0]) {
+                case "origin" ->
+                    origin = new StreamStart(words[1], Long.parseLong(words[2]), Integer.parseInt(words[3]));
+                case "snapshot" -> snapshotBytes = Long.parseLong(words[1]);
+                case "id" -> id = words[1];
+                case "history" -> lineage.add(new Section(words[1], Long.parseLong(words[2])));
+                default -> throw new IOException(file + " has an unknown entry '" + words[0] + "'");
+            }
+        }
+        if (lineage.isEmpty()) {
+            throw new IOException(file + " has no replication ID");
+        }
+        return new SpoolRecord(origin, snapshotBytes, id, lineage);
+    }
+
+    private static String checksum(String text) {
+        CRC32C crc = new CRC32C();
+        crc.update(text.getBytes(StandardCharsets.US_ASCII));
+        return Long.toHexString(crc.getValue());
+    }
+}

@@ -1,0 +1,178 @@
+package dev.lockstep.sync.internal.transfer.state;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.DivergenceException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import dev.lockstep.topology.internal.KeySlot;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Detects that the target has lost copied data, by a flush or a restart. Confined to one thread.
+ *
+ * <p>When a source shard's snapshot is copied (a full copy), marker fields, the canaries, are written to hashes in many slots of the
+ * target. They hold the ID of that full copy. If a canary is missing later, the data is gone too, and a {@code DivergenceException} demands
+ * a new full copy.
+ */
+public final class Canaries {
+    /* A flush of the target, or a server that restarts without its data, removes the canaries with everything else. The per-slot
+     * checkpoints (applied stream offsets) cannot show such a loss: a slot without a checkpoint looks like a slot that had no writes, and
+     * the next transaction recreates it. That is why a canary is written only once. Every 64th slot has a canary, so each node has some
+     * unless it owns very few slots.
+     *
+     * A server that restarts from an outdated RDB or AOF file still has its canaries, while the shard's progress record, on another server,
+     * still claims the lost writes. So the record is also written beside each canary, where it is rolled back together with the data. The
+     * copy resumes from the earliest of these records, and the checkpoints show what other servers have beyond that.
+     *
+     * A service that hides its replication ID may keep connections open through a failover, and later transactions would then move the
+     * checkpoints past the lost writes. For such a service the canary's value includes the run IDs, so it becomes invalid when a server is
+     * replaced. */
+
+    static final int SLOT_STRIDE = 64;
+    private static final String DATA_LOST_MESSAGE =
+            "the target was emptied, or one of its servers restarted without its data";
+    private static final RespCommand MULTI = RespCommand.of("MULTI");
+    private static final RespCommand EXEC = RespCommand.of("EXEC");
+    private static final long POLL_NANOS = TimeUnit.SECONDS.toNanos(1);
+
+    private final TargetNodes primaries;
+    private final ShardRecord record;
+    private final String field;
+    private final String expectedValue;
+    private final int[] slots;
+    private @Nullable CompletableFuture<List<Reply>> pendingPoll;
+    private long lastPollNanos;
+
+    public Canaries(TargetNodes primaries, ShardRecord record) {
+        this.primaries = primaries;
+        this.record = record;
+        this.field = TargetStore.checkpointField(record.shardNumber()) + ":sign";
+        this.expectedValue = computeValue();
+        this.slots = slotsOf(primaries);
+    }
+
+    private static int[] slotsOf(TargetNodes primaries) {
+        return IntStream.range(0, primaries.isSharded() ? KeySlot.COUNT / SLOT_STRIDE : 1)
+                .map(canary -> canary * SLOT_STRIDE)
+                .toArray();
+    }
+
+    /** Whether the target has any hash with canaries. Needs no record of the copy. */
+    public static boolean existAny(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        CompletableFuture<List<Reply>> replies = primaries.sendToSlots(
+                slotsOf(primaries),
+                slot -> RespCommand.of("EXISTS", primaries.metadataKeys().checkpointKey(slot)));
+        return primaries.await(replies, "EXISTS").stream().anyMatch(reply -> reply.number(0) > 0);
+    }
+
+    private String computeValue() {
+        return record.copyId() + primaries.runIdsWithoutReplicationId();
+    }
+
+    public void write() throws RetryLaterException, InterruptedException {
+        await(send("HSET", field, expectedValue));
+    }
+
+    /** Writes the shard's latest progress record beside each canary. */
+    void writeRecord(ShardRecord latest) throws RetryLaterException, InterruptedException {
+        String text = latest.toString();
+        Map<TargetNode, List<RespCommand>> commandsByNode = new HashMap<>();
+        for (int slot : slots) {
+            RespCommand write =
+                    RespCommand.of("HSET", primaries.metadataKeys().checkpointKey(slot), recordField(), text);
+            List<RespCommand> commands =
+                    commandsByNode.computeIfAbsent(primaries.nodeOf(slot), node -> new ArrayList<>());
+            // A server whose default user may not write skips the transactions of its AOF at a restart. One record on
+            // each node must be
+            // lost with them. It is written twice, since a transaction of one write is logged as a plain command.
+            commands.addAll(commands.isEmpty() ? List.of(MULTI, write, write, EXEC) : List.of(write));
+        }
+        List<CompletableFuture<List<Reply>>> sent = new ArrayList<>();
+        commandsByNode.forEach((node, commands) -> sent.add(node.connection().sendAll(commands)));
+        for (CompletableFuture<List<Reply>> replies : sent) {
+            await(replies);
+        }
+    }
+
+    private String recordField() {
+        return field + ":record";
+    }
+
+    /**
+     * Checks that all canaries exist.
+     *
+     * @return the record from which the copy must resume
+     * @throws DivergenceException if one is missing, or a server has come back with data that are too old
+     */
+    public ShardRecord check() throws RetryLaterException, InterruptedException {
+        CompletableFuture<List<Reply>> replies = send("HGET", field);
+        CompletableFuture<List<Reply>> storedRecords = send("HGET", recordField());
+        requireAll(await(replies));
+        ShardRecord earliest = record;
+        for (Reply reply : await(storedRecords)) {
+            String text = reply.string();
+            if (text == null) {
+                throw new DivergenceException(DATA_LOST_MESSAGE);
+            }
+            // resumePointGiven() takes the lower progress of the two. It throws if replaying the stream cannot close
+            // the gap.
+            earliest = ShardRecord.parse(record.shardNumber(), text, primaries.metadataKeys())
+                    .resumePointGiven(earliest);
+        }
+        return earliest;
+    }
+
+    /** Checks once a second, without waiting, and throws {@link DivergenceException} if a canary was missing. */
+    void poll(long nowNanos) {
+        CompletableFuture<List<Reply>> replies = pendingPoll;
+        if (replies == null && nowNanos - lastPollNanos >= POLL_NANOS) {
+            if (!expectedValue.equals(computeValue())) {
+                throw new DivergenceException(
+                        "the target server was replaced, and the new server may be missing writes");
+            }
+            lastPollNanos = nowNanos;
+            pendingPoll = send("HGET", field);
+        } else if (replies != null && replies.isDone()) {
+            requireAll(replies.isCompletedExceptionally() ? List.of() : replies.join());
+            pendingPoll = null;
+        }
+    }
+
+    /** Sends {@code command key arguments...} for each canary. The key is the hash that also holds the slot's checkpoints. */
+    private CompletableFuture<List<Reply>> send(String command, String... arguments) {
+        String[] args = new String[2 + arguments.length];
+        args[0] = command;
+        System.arraycopy(arguments, 0, args, 2, arguments.length);
+        return primaries.sendToSlots(slots, slot -> {
+            args[1] = primaries.metadataKeys().checkpointKey(slot);
+            return RespCommand.of(args);
+        });
+    }
+
+    private List<Reply> await(CompletableFuture<List<Reply>> replies) throws RetryLaterException, InterruptedException {
+        return primaries.await(replies, "HGET");
+    }
+
+    /** An error reply proves nothing, and is ignored. */
+    private void requireAll(List<Reply> replies) {
+        for (Reply reply : replies) {
+            if (reply instanceof Reply.Failure) {
+                continue;
+            }
+            byte[] actual = reply.bytes();
+            if (actual == null || !expectedValue.equals(new String(actual, StandardCharsets.US_ASCII))) {
+                throw new DivergenceException(DATA_LOST_MESSAGE);
+            }
+        }
+    }
+}

@@ -1,0 +1,189 @@
+package dev.lockstep.sync.internal.transfer.state;
+
+import dev.lockstep.format.internal.failure.ErrorReplyException;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.target.TargetFacts;
+import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.topology.Message;
+import dev.lockstep.topology.internal.ErrorCode;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Acquires the target's lease (an expiring key that admits one writing process), and renews it on a background thread.
+ *
+ * <p>A copy runs either as a single process, which holds the lease of the whole copy, or as several processes (members) with one lease
+ * each. Members may write only while the target stores their slot assignment, which says who copies which slots. So a single process marks
+ * any assignment as ended before it writes.
+ */
+public final class LeaseKeeper implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(LeaseKeeper.class);
+    public static final long RENEW_INTERVAL_MILLIS = 2_000;
+
+    private final CopyContext context;
+    private final Thread thread;
+    private CopyRecord storedRecord = CopyRecord.EMPTY;
+    private @Nullable SlotAssignment assignment;
+    /** The node that stores the lease and the copy's records; null while disconnected. */
+    private @Nullable TargetNode primary;
+
+    private volatile @Nullable RuntimeException failure;
+
+    private LeaseKeeper(CopyContext context) {
+        this.context = context;
+        this.thread = new Thread(this::renewUntilStopped, "lockstep-keeper");
+        thread.setDaemon(true);
+    }
+
+    /** Acquires the lease, reads the target's capabilities and the copy's stored progress, and starts the renewals. */
+    public static LeaseKeeper start(CopyContext context) throws InterruptedException {
+        LeaseKeeper keeper = new LeaseKeeper(context);
+        try {
+            keeper.acquire();
+            keeper.thread.start();
+            CopyOptions options = context.options();
+            // A process that is a member, or is preparing to become one (assigningMember), may be able to join the
+            // assignment, and so leaves it in place.
+            if (options.member.isOnly() && options.assigningMember == null) {
+                keeper.endAssignment();
+            }
+        } catch (RetryLaterException e) {
+            keeper.close();
+            throw new OperatorNeededException(
+                    "Cannot acquire the lease (write lock) on the target: " + e.getMessage()
+                            + (e.code() == ErrorCode.NOREPLICAS
+                                    ? ". If a cut-over has closed the target, run lockstep reopen"
+                                    : ""),
+                    e);
+        } catch (ErrorReplyException e) {
+            keeper.close();
+            throw new ErrorReplyException(
+                    "Cannot take the lease on the target. First check that this is the right deployment. "
+                            + e.getMessage(),
+                    e.error());
+        } catch (RuntimeException | InterruptedException e) {
+            keeper.close();
+            throw e;
+        }
+        return keeper;
+    }
+
+    private void acquire() throws RetryLaterException, InterruptedException {
+        ServerConnection node = connection();
+        context.lease().acquire(node);
+        // The servers' IDs let a later renewal recognise the target, even if the lease key is lost.
+        context.lease().renewAndTrackServers(node);
+        // Dumps a key that acquiring the lease has just written, as a sample of the target's DUMP format.
+        byte[] samplePayload = node.call("DUMP", new MemberKeys(context.metadataKeys(), context.options().member).leaseEpochKey())
+                .bytes();
+        if (samplePayload == null) {
+            throw new RetryLaterException(Message.of("sync.target.lease-vanished"));
+        }
+        context.setFacts(TargetFacts.query(node, context.target().isSharded(), samplePayload));
+        // A copy that was removed from the target's list of named copies must not resume from its old progress.
+        context.lease().registry().deleteRecordsIfUnregistered(node);
+        assignment = SlotAssignment.read(node, context.metadataKeys());
+        readRecord(node);
+    }
+
+    private void readRecord(ServerConnection node) throws RetryLaterException, InterruptedException {
+        storedRecord = TargetStore.readCopyRecord(node, context.metadataKeys()).forMember(context.options().member);
+    }
+
+    /**
+     * Ends the slot assignment that the target had when the lease of the whole copy was acquired, and reads what its members have recorded
+     * since.
+     *
+     * @throws OperatorNeededException if a member is still running; the message names it
+     */
+    public void endAssignment() throws RetryLaterException, InterruptedException {
+        if (assignment != null && !assignment.isEnded()) {
+            context.lease().membership().endAssignment(context, assignment);
+            try (TargetNode records = context.connectToRecords()) { // the renewal thread uses connection()
+                readRecord(records.connection());
+            }
+        }
+    }
+
+    /** Whether the target had a slot assignment, even an ended one, when the lease was acquired. */
+    public boolean hadAssignment() {
+        return assignment != null;
+    }
+
+    private ServerConnection connection() throws RetryLaterException, InterruptedException {
+        TargetNode current = primary;
+        if (current == null || current.link().isLost()) {
+            current = context.connectToRecords();
+            primary = current;
+        }
+        return current.connection();
+    }
+
+    private void disconnect() {
+        if (primary != null) {
+            primary.close();
+            primary = null;
+        }
+    }
+
+    /** The copy's stored state as of when the lease was acquired, or when the slot assignment was ended. */
+    public CopyRecord storedRecord() {
+        return storedRecord;
+    }
+
+    private void renewUntilStopped() {
+        while (!Thread.currentThread().isInterrupted()) {
+            try {
+                Thread.sleep(RENEW_INTERVAL_MILLIS);
+                context.lease().renewAndTrackServers(connection());
+            } catch (RetryLaterException e) {
+                LOG.info("Cannot renew the lease (write lock) on the target: {}; retrying", e.getMessage());
+                disconnect();
+            } catch (InterruptedException e) {
+                return;
+            } catch (RuntimeException e) {
+                failure = e;
+                return;
+            }
+        }
+    }
+
+    /** @throws RuntimeException if this process has lost the lease */
+    public void throwIfFailed() {
+        RuntimeException cause = failure;
+        if (cause != null) {
+            throw cause;
+        }
+    }
+
+    /** Stops renewing the lease. */
+    public void stopRenewing() throws InterruptedException {
+        thread.interrupt();
+        thread.join();
+    }
+
+    @Override
+    public void close() {
+        thread.interrupt();
+        try {
+            thread.join(context.timeout().toMillis());
+            if (primary != null) {
+                context.lease().release(connection());
+                // Deletes the keys that allowed this process's connections to write.
+                context.fence().revokeOwnPermits(context);
+            }
+        } catch (RetryLaterException | RuntimeException e) {
+            LOG.info(
+                    "Cannot release the lease (write lock) on the target: {}. The lease will expire automatically",
+                    e.getMessage());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } finally {
+            disconnect();
+        }
+    }
+}

@@ -1,0 +1,226 @@
+package dev.lockstep.sync.internal.transfer.state;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetNode;
+import dev.lockstep.sync.internal.transfer.target.TargetNodes;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Ensures that a target is written either by a single process, or by the members of one {@link SlotAssignment} (several processes that each copy some
+ * slots), but never by both. Thread-safe.
+ */
+public final class Membership {
+    /* A lease is an expiring lock key in the target; its epoch key counts the acquisitions. There is one lease for the whole copy, and one
+     * per member. A member's lease is valid only while the target stores the member's assignment.
+     * The holder of the whole copy's lease may end the assignment once all members' leases have expired. If a member was only frozen, its
+     * next renewal then fails, and the Fence blocks the writes that it has sent. */
+
+    private final CopyOptions options;
+    private final MetadataKeys metadataKeys;
+    private volatile boolean outlivesAssignment;
+
+    Membership(CopyOptions options) {
+        this.options = options;
+        this.metadataKeys = options.selection.metadataKeys();
+    }
+
+    /**
+     * The part of a client name that identifies a member, {@code deal.ASSIGNMENT_ID.MEMBER_INDEX.}; empty unless this process is a member.
+     */
+    String connectionLabel() {
+        return options.assignment == null ? "" : "deal." + options.assignment.id() + "." + options.member.index() + ".";
+    }
+
+    /** Whether a client name belongs to another member of the same assignment. Such a connection must not be killed. */
+    public boolean isOfOtherMember(String connectionName) {
+        return options.assignment != null
+                && !outlivesAssignment
+                && connectionName.contains("deal." + options.assignment.id() + ".")
+                && !connectionName.contains(connectionLabel());
+    }
+
+    /**
+     * Set by the member that removes the assignment at the cut-over (the end of the migration). That member continues without an
+     * assignment, and may block the other members' writes.
+     */
+    public void setOutlivesAssignment(boolean outlives) {
+        outlivesAssignment = outlives;
+    }
+
+    /** Whether this process is a member, and the server stores its assignment. */
+    boolean isAssignmentStored(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return options.assignment != null && options.assignment.equals(SlotAssignment.read(node, metadataKeys));
+    }
+
+    /** Returns why this process may no longer write; null if it may. Restores a member's assignment in a target that was emptied. */
+    @Nullable
+    String recheck(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return options.assignment == null ? null : recheckAfterLeaseLoss(node);
+    }
+
+    /** As {@link #recheck}. A single process also checks that no members have started while it had no lease. */
+    @Nullable
+    String recheckAfterLeaseLoss(ServerConnection node) throws RetryLaterException, InterruptedException {
+        SlotAssignment ownAssignment = options.assignment;
+        if (outlivesAssignment) {
+            return null;
+        }
+        SlotAssignment stored = SlotAssignment.read(node, metadataKeys);
+        // A single process may write unless members have an active assignment.
+        if (ownAssignment == null) {
+            return stored == null || stored.isEnded()
+                    ? null
+                    : "This process no longer copies to the target: the work is now split among sync"
+                            + " processes started with --member (" + stored.memberCount() + " in total)";
+        }
+        // A member whose assignment is missing: there was a cut-over, a takeover or a flush.
+        if (stored == null) {
+            // A cut-over leaves a marker in the target, which forbids overwriting the application's data.
+            String cutOverRejection = CutOverMark.rejectionReason(CutOverMark.read(node), options);
+            if (cutOverRejection != null) {
+                return cutOverRejection;
+            }
+            // A process that ends an assignment leaves the lease's epoch counter. If that is gone too, the target was
+            // emptied.
+            if (node.call("GET", metadataKeys.leaseEpochKey()).bytes() == null) {
+                write(node, ownAssignment, "NX");
+                stored = SlotAssignment.read(node, metadataKeys);
+            }
+        }
+        return ownAssignment.equals(stored)
+                ? null
+                : "Sync process " + options.member
+                        + " no longer copies to the target: another process has taken over or ended the sync. Restart"
+                        + " this process to resume";
+    }
+
+    /** Stores a new assignment. The caller holds the lease of the whole copy, and has ended the previous assignment. */
+    public void storeAssignment(ServerConnection node, SlotAssignment assignment)
+            throws RetryLaterException, InterruptedException {
+        write(node, assignment);
+    }
+
+    private void write(ServerConnection node, SlotAssignment assignment, String... condition)
+            throws RetryLaterException, InterruptedException {
+        List<String> set = new ArrayList<>(List.of("SET", metadataKeys.slotAssignmentKey(), assignment.toString()));
+        set.addAll(List.of(condition));
+        node.callInTransaction(
+                RespCommand.of(set.toArray(String[]::new)), setFormatCommand(CopyRecord.FORMAT_WITH_MEMBERS));
+    }
+
+    /** Removes an ended assignment, so that a single process of any release can continue. */
+    public void removeAssignment(ServerConnection node) throws RetryLaterException, InterruptedException {
+        node.callInTransaction(
+                RespCommand.of("DEL", metadataKeys.slotAssignmentKey()),
+                setFormatCommand(CopyRecord.FORMAT_WITHOUT_MEMBERS));
+    }
+
+    /** The format version locks out older releases, which do not know about members. */
+    private RespCommand setFormatCommand(int format) {
+        return RespCommand.of("HSET", metadataKeys.recordsKey(), CopyRecord.FORMAT_FIELD, Integer.toString(format));
+    }
+
+    /**
+     * Ends the target's assignment. Waits for the expiry of leases that are not being renewed. The caller holds the lease of the whole
+     * copy.
+     *
+     * @throws OperatorNeededException if a member is still running; the message names it
+     */
+    void endAssignment(CopyContext context, SlotAssignment assignment)
+            throws RetryLaterException, InterruptedException {
+        if (!options.promotes) {
+            // Unlike connect(), this kills no member's connections.
+            try (TargetNode records = context.connectToRecords()) {
+                awaitLeaseExpiry(records.connection(), assignment);
+            }
+        }
+        try (TargetNodes primaries = context.connect()) {
+            ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+            primaries
+                    .recordsConnection()
+                    .call(
+                            "SET",
+                            metadataKeys.slotAssignmentKey(),
+                            assignment.asEnded().toString());
+            primaries.recordsConnection().call(deleteLeasesCommand(assignment));
+            replicaWait.await();
+        }
+    }
+
+    /** The command that deletes the leases and the epochs of all members. */
+    public RespCommand deleteLeasesCommand(SlotAssignment assignment) {
+        List<String> arguments = new ArrayList<>(List.of("DEL"));
+        assignment
+                .members()
+                .forEach(member -> arguments.addAll(
+                        List.of(new MemberKeys(metadataKeys, member).leaseOwnerKey(), new MemberKeys(metadataKeys, member).leaseEpochKey())));
+        return RespCommand.of(arguments.toArray(String[]::new));
+    }
+
+    private void awaitLeaseExpiry(ServerConnection node, SlotAssignment assignment)
+            throws RetryLaterException, InterruptedException {
+        List<Member> members = assignment.members();
+        List<LeaseRenewalDetector> renewalDetectors =
+                members.stream().map(member -> new LeaseRenewalDetector()).toList();
+        while (true) {
+            List<Reply> ttlReplies = node.callInDatabase(
+                    0,
+                    members.stream()
+                            .map(member -> RespCommand.of("PTTL", new MemberKeys(metadataKeys, member).leaseOwnerKey()))
+                            .toList(),
+                    error -> false);
+            boolean isHeld = false;
+            for (int i = 0; i < members.size(); i++) {
+                long millisLeft = ttlReplies.get(i).number(0);
+                if (renewalDetectors.get(i).isRenewed(millisLeft)) {
+                    String holder = node.call("GET", new MemberKeys(metadataKeys, members.get(i)).leaseOwnerKey())
+                            .string();
+                    throw new OperatorNeededException(conflictMessage(assignment, String.valueOf(holder), options));
+                }
+                isHeld |= millisLeft >= 0;
+            }
+            if (!isHeld) {
+                return;
+            }
+            Thread.sleep(LeaseRenewalDetector.POLL_MILLIS);
+        }
+    }
+
+    /**
+     * For a dry run, which does not wait for leases to end.
+     *
+     * @return why a process with these options cannot begin beside the members that have a lease; null if it can
+     */
+    public static @Nullable String findConflict(ServerConnection node, CopyOptions options, boolean isSameSource)
+            throws RetryLaterException, InterruptedException {
+        MetadataKeys metadataKeys = options.selection.metadataKeys();
+        SlotAssignment assignment = SlotAssignment.read(node, metadataKeys);
+        if (assignment == null || (isSameSource && assignment.describeMismatch(options.member, options) == null)) {
+            return null;
+        }
+        for (Member member : assignment.members()) {
+            String holder = node.call("GET", new MemberKeys(metadataKeys, member).leaseOwnerKey()).string();
+            if (holder != null) {
+                return conflictMessage(assignment, holder, options);
+            }
+        }
+        return null;
+    }
+
+    private static String conflictMessage(SlotAssignment assignment, String holder, CopyOptions options) {
+        String difference = assignment.describeMismatch(options.eventualMember(), options);
+        return "Sync " + holder + " is already copying to this target "
+                + (difference == null ? "from another source" : difference)
+                + ". All sync processes must use the same source and options. To change the source or the options,"
+                + " stop all sync processes first";
+    }
+}

@@ -1,0 +1,143 @@
+package dev.lockstep.sync.internal.transfer.state;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ScanPage;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.NodeLine;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The IDs by which a copy recognises its target. They are read on the connection that is about to write, because the topology may follow a
+ * rebuilt deployment, and an address may lead to several servers. One common ID is enough. Immutable.
+ *
+ * @param ids each is a kind, a space and a value
+ */
+public record TargetIdentity(Set<String> ids) {
+
+    /* Run IDs survive a flush, replication IDs a failover, and the IDs of cluster nodes the loss of a shard. A restart from an
+     * append-only file keeps only the data, so the data has an ID too: the leading digits of the lease's epoch. Every release increments,
+     * restores and removes that key, so the ID also survives a rollback. */
+
+    static final TargetIdentity UNKNOWN = new TargetIdentity(Set.of());
+
+    /** An epoch is the data ID times this, plus the number of acquisitions. Earlier releases begin with the ID 0, which means none. */
+    static final long EPOCHS_PER_DATA_ID = 1_000_000_000L;
+
+    static final RespCommand CLUSTER_NODES = RespCommand.of("CLUSTER", "NODES");
+
+    private static final String DATA = "data ";
+    private static final String RUN = "run ";
+
+    /** Reads the IDs of the server and its cluster. */
+    static TargetIdentity ofServers(ServerConnection node, boolean isSharded)
+            throws RetryLaterException, InterruptedException {
+        if (isSharded) {
+            return ofCluster(node.call(CLUSTER_NODES));
+        }
+        List<Reply> replies = node.callInDatabase(
+                0, List.of(RespCommand.of("INFO", "server"), RespCommand.of("INFO", "replication")), error -> false);
+        Set<String> ids = new HashSet<>();
+        add(ids, RUN, replies.get(0).info().field("run_id"));
+        InfoText replication = replies.get(1).info();
+        // A target that was made a replica reports the IDs of its new primary.
+        if ("master".equals(replication.field("role"))) {
+            add(ids, "history ", replication.field("master_replid"));
+            add(ids, "history ", replication.field("master_replid2"));
+        }
+        return new TargetIdentity(ids);
+    }
+
+    static TargetIdentity ofCluster(Reply clusterNodes) {
+        return new TargetIdentity(NodeLine.parseAll(String.valueOf(clusterNodes.string())).stream()
+                .map(line -> "node " + line.id())
+                .collect(Collectors.toSet()));
+    }
+
+    /** Adds the IDs that are stored with the data. Another member or named copy may have been the first to refill an emptied target. */
+    TargetIdentity withStoredIds(ServerConnection node, MetadataKeys keys, int memberCount)
+            throws RetryLaterException, InterruptedException {
+        List<RespCommand> commands =
+                new ArrayList<>(List.of(RespCommand.of("HGETALL", MetadataKeys.UNNAMED.recordsKey())));
+        Stream.concat(
+                        Stream.of(Member.ONLY),
+                        IntStream.range(0, memberCount).mapToObj(index -> new Member(index, memberCount)))
+                .distinct()
+                .forEach(member -> commands.add(RespCommand.of("GET", new MemberKeys(keys, member).leaseEpochKey())));
+        List<Reply> replies = node.callInDatabase(0, commands, error -> false);
+        Set<String> all = new HashSet<>(ids);
+        CopyRegistry.Listing listing = CopyRegistry.Listing.of(replies.get(0), null);
+        for (String name : listing.otherNames(keys)) {
+            String epoch =
+                    node.call("GET", new MetadataKeys(name).leaseEpochKey()).string();
+            add(all, "copy " + name + " ", Long.toString(dataIdOf(epoch)));
+        }
+        replies.stream().skip(1).forEach(epoch -> add(all, DATA, Long.toString(dataIdOf(epoch.string()))));
+        return new TargetIdentity(all);
+    }
+
+    private static void add(Set<String> ids, String kind, @Nullable String value) {
+        if (value != null && !value.matches("0*")) {
+            ids.add(kind + value);
+        }
+    }
+
+    /** 0 if the epoch is missing, or has none. */
+    static long dataIdOf(@Nullable String epoch) {
+        return epoch != null && epoch.matches("\\d{1,18}") ? Long.parseLong(epoch) / EPOCHS_PER_DATA_ID : 0;
+    }
+
+    OptionalLong dataId() {
+        return ids.stream()
+                .filter(id -> id.matches(DATA + "\\d{1,9}"))
+                .mapToLong(id -> Long.parseLong(id.substring(DATA.length())))
+                .min();
+    }
+
+    boolean hasOnlyOtherRunId(String runId) {
+        return !ids.contains(RUN + runId) && ids.stream().anyMatch(id -> id.startsWith(RUN));
+    }
+
+    /** Servers that hide all their IDs cannot be told apart. */
+    boolean matches(TargetIdentity other) {
+        return ids.equals(other.ids) || !Collections.disjoint(ids, other.ids);
+    }
+
+    /** Whether the deployment has any key besides the metadata of copies. If not, a copy can destroy nothing there. */
+    public static boolean holdsKeys(ServerAccess target, ServerConnection node)
+            throws RetryLaterException, InterruptedException {
+        return holdsKeys(node)
+                || (target.isSharded()
+                        && target.queryEach(target.primaries(), TargetIdentity::holdsKeys)
+                                .contains(true));
+    }
+
+    private static boolean holdsKeys(ServerConnection node) throws RetryLaterException, InterruptedException {
+        if (node.keyspace().stream().anyMatch(line -> line.database() != 0)) {
+            return true;
+        }
+        ScanPage page = new ScanPage(ScanPage.START, List.of());
+        do {
+            page = node.scan(0, page.cursor());
+            if (!page.keys().stream().map(ByteBuffer::wrap).allMatch(MetadataKeys::isMetadataKey)) {
+                return true;
+            }
+        } while (!page.isLast());
+        return false;
+    }
+}

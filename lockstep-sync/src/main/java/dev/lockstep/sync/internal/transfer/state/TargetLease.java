@@ -1,0 +1,341 @@
+package dev.lockstep.sync.internal.transfer.state;
+
+import dev.lockstep.format.internal.command.RespCommand;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.sync.Member;
+import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.topology.Message;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.security.SecureRandom;
+import java.time.Instant;
+import java.util.List;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * A lease, stored as an expiring key in the target, that lets only one process at a time run a copy (a sync job). After a crash, the
+ * successor takes over when the lease expires. A second key, the epoch, counts the acquisitions, and has an ID of the data
+ * ({@link TargetIdentity}). Thread-safe.
+ *
+ * <p>Copies with {@code --copy-name} may share a target, and each has its own lease. A copy may also be divided by slots among several
+ * processes, its members. Each member then has a lease, in addition to the lease of the whole copy.
+ */
+public final class TargetLease {
+    /* A paused process does not know that its lease has expired, and its requests may still be in transit. The class Fence keeps the
+     * target from executing them.
+     * The lease is in slot 0 of the target, where a failover may lose it. A renewal handles these cases:
+     * 1. The lease names this process: extend it.
+     * 2. It names another process, or is missing and the epoch has changed: stop.
+     * 3. It is missing and the epoch is unchanged: acquire it again.
+     * 4. Both keys are missing: the target was emptied, or its address leads to an unrelated server, whose data must not be removed.
+     * Acquire the lease again only if the deployment is empty or is recognised as the target. */
+
+    private static final Logger LOG = LoggerFactory.getLogger(TargetLease.class);
+    private static final String CLIENT_NAME_PREFIX = "lockstep-sync-";
+    private static final String MEMBER_LABEL = " (member ";
+    private static final String PROMOTION_LABEL = " (promotion, run ";
+    private static final String LEASE_MILLIS = Long.toString(LeaseRenewalDetector.LEASE_MILLIS);
+
+    private final String owner;
+    private final String instanceId;
+    private final ServerAccess target;
+    private final TargetPin pin;
+    private final LongSupplier wallClockMillis;
+    private final CopyOptions options;
+    private final MetadataKeys metadataKeys;
+    /** Maintains this copy's entry in the target's list of named copies. */
+    private final CopyRegistry registry;
+    /** Checks the slot assignment stored in the target, so that members and a single process never write at the same time. */
+    private final Membership membership;
+
+    private final String leaseKey;
+    private final String epochKey;
+    private volatile long epoch;
+    /** The target's servers when the lease was last seen. */
+    private volatile TargetIdentity knownServers = TargetIdentity.UNKNOWN;
+
+    /** Why this process lost the target; null if it has not. */
+    private volatile @Nullable String lostReason;
+
+    /** Each instance gets a random ID, which distinguishes several runs within one process. */
+    TargetLease(ServerAccess target, CopyRegistry registry, CopyOptions options, LongSupplier wallClockMillis) {
+        this.wallClockMillis = wallClockMillis;
+        this.target = target;
+        this.pin = new TargetPin(target, options);
+        this.options = options;
+        this.registry = registry;
+        this.metadataKeys = registry.metadataKeys();
+        this.instanceId = Long.toHexString(new SecureRandom().nextLong());
+        this.membership = new Membership(options);
+        this.leaseKey = new MemberKeys(metadataKeys, options.member).leaseOwnerKey();
+        this.epochKey = new MemberKeys(metadataKeys, options.member).leaseEpochKey();
+        Member member = options.eventualMember();
+        String label = member.isOnly() ? " (run " : MEMBER_LABEL + member + ", run ";
+        this.owner = "process " + ProcessHandle.current().pid() + " on " + host()
+                + (options.promotes ? PROMOTION_LABEL : label) + instanceId + ")";
+    }
+
+    private static String host() {
+        try {
+            return InetAddress.getLocalHost().getHostName();
+        } catch (UnknownHostException e) {
+            return "unknown host";
+        }
+    }
+
+    /** This process, as the lease names it. */
+    public String owner() {
+        return owner;
+    }
+
+    public CopyRegistry registry() {
+        return registry;
+    }
+
+    public Membership membership() {
+        return membership;
+    }
+
+    public TargetPin pin() {
+        return pin;
+    }
+
+    public Member member() {
+        return options.member;
+    }
+
+    /** The prefix of the client names of the connections that write. */
+    public String connectionNamePrefix() {
+        return CLIENT_NAME_PREFIX + (metadataKeys.isNamed() ? metadataKeys.name() + ":" : "")
+                + membership.connectionLabel() + epoch + "-" + instanceId;
+    }
+
+    public boolean isOfThisCopy(String connectionName) {
+        return metadataKeys.isNamed()
+                ? connectionName.startsWith(CLIENT_NAME_PREFIX + metadataKeys.name() + ":")
+                : connectionName.startsWith(CLIENT_NAME_PREFIX) && !connectionName.contains(":");
+    }
+
+    /**
+     * Takes the lease. Waits for the end of a lease that is not being renewed.
+     *
+     * @throws OperatorNeededException if another live process is the owner; the message names it
+     */
+    void acquire(ServerConnection node) throws RetryLaterException, InterruptedException {
+        stopIfRejected(node, pin.rejectionReason(node));
+        LeaseRenewalDetector renewalDetector = new LeaseRenewalDetector();
+        RespCommand take = options.promotes
+                ? RespCommand.of("SET", leaseKey, owner, "PX", LEASE_MILLIS)
+                : RespCommand.of("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS);
+        while (!(node.call(take) instanceof Reply.Status)) {
+            pollOwner(node, renewalDetector);
+        }
+        long acquired = node.call("INCR", epochKey).number(0);
+        if (acquired < TargetIdentity.EPOCHS_PER_DATA_ID) {
+            acquired += chooseDataId(node) * TargetIdentity.EPOCHS_PER_DATA_ID;
+            node.call("SET", epochKey, Long.toString(acquired));
+        }
+        epoch = acquired;
+        stopIfRejected(node, membership.recheck(node));
+    }
+
+    /** Prefers the ID that the pins of the copy's other members have. */
+    private long chooseDataId(ServerConnection node) throws RetryLaterException, InterruptedException {
+        long ofWholeCopy = options.member.isOnly()
+                ? 0
+                : TargetIdentity.dataIdOf(
+                        node.call("GET", metadataKeys.leaseEpochKey()).string());
+        return ofWholeCopy != 0
+                ? ofWholeCopy
+                : pin.dataId().orElseGet(() -> new SecureRandom().nextLong(1, TargetIdentity.EPOCHS_PER_DATA_ID));
+    }
+
+    /** Waits until nobody holds the lease. It writes nothing, and so works on a server that is out of memory. */
+    public void awaitNoOwner(ServerConnection node) throws RetryLaterException, InterruptedException {
+        LeaseRenewalDetector renewalDetector = new LeaseRenewalDetector();
+        while (node.call("GET", leaseKey).bytes() != null) {
+            pollOwner(node, renewalDetector);
+        }
+    }
+
+    /** Sleeps for one poll interval. Throws instead if the lease's TTL shows that its holder is alive and still renews it. */
+    private void pollOwner(ServerConnection node, LeaseRenewalDetector renewalDetector)
+            throws RetryLaterException, InterruptedException {
+        String holder = node.call("GET", leaseKey).string();
+        boolean isRenewed =
+                renewalDetector.isRenewed(node.call("PTTL", leaseKey).number(0));
+        // A member holds the lease of the whole copy only to assign the slots, and then releases it.
+        boolean isAssigningSlots = options.assigningMember != null && holder != null && holder.contains(MEMBER_LABEL);
+        if (isRenewed && !isAssigningSlots) {
+            throw new OperatorNeededException("Another process is copying to this target"
+                    + (metadataKeys.isNamed() ? " under the name '" + metadataKeys.name() + "'" : "")
+                    + (options.member.isOnly() ? "" : " with --member " + options.member) + ": " + holder
+                    + ". Stop that process first"
+                    + (options.member.isOnly() ? "" : ", or give this process a different --member index"));
+        }
+        if (isRenewed) {
+            LOG.info("Waiting for sync {} to prepare the target", holder);
+        }
+        Thread.sleep(LeaseRenewalDetector.POLL_MILLIS);
+    }
+
+    private void stopIfRejected(ServerConnection node, @Nullable String rejection)
+            throws RetryLaterException, InterruptedException {
+        if (rejection != null) {
+            boolean isPromoted = epoch != 0 && isPromoted(node);
+            if (isPromoted && options.promotes) {
+                throw new RetryLaterException("another command is already promoting the target");
+            }
+            if (isPromoted) {
+                pin.onHandedOver(CutOverMark.latestOf(metadataKeys, CutOverMark.read(node))
+                        .map(CutOverMark::time)
+                        .orElse(Instant.ofEpochMilli(wallClockMillis.getAsLong())));
+            }
+            lostReason = isPromoted
+                    ? "Sync has stopped, because the target was promoted with cut-over --source-lost. Disable any"
+                            + " automatic restart of this sync"
+                    : rejection;
+            throwIfLost();
+        }
+    }
+
+    /** Whether a promotion of this copy has the lease, or has left its mark. */
+    private boolean isPromoted(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String holder = node.callOrError("GET", metadataKeys.leaseOwnerKey()).string();
+        return (holder != null && holder.contains(PROMOTION_LABEL))
+                || (node.callOrError("EXISTS", metadataKeys.promotionKey()).number(0) > 0
+                        && CutOverMark.rejectionReason(CutOverMark.read(node), options) != null);
+    }
+
+    /** Renews the lease. Call it every second or two. */
+    void renewAndTrackServers(ServerConnection node) throws RetryLaterException, InterruptedException {
+        // Read first, so that the renewal confirms that these servers are the target.
+        TargetIdentity servers = TargetIdentity.ofServers(node, target.isSharded());
+        renew(node);
+        knownServers = servers;
+        pin.update(servers, node);
+    }
+
+    /** Checks that new connections have reached the deployment in which the lease was just renewed. */
+    public void requireSameTarget(List<ServerConnection> nodes) throws RetryLaterException, InterruptedException {
+        List<Reply> replies = ServerConnection.callEach(
+                nodes, target.isSharded() ? TargetIdentity.CLUSTER_NODES : RespCommand.of("GET", leaseKey));
+        for (int i = 0; i < nodes.size(); i++) {
+            Reply reply = replies.get(i);
+            if (!(target.isSharded()
+                    ? knownServers.matches(TargetIdentity.ofCluster(reply))
+                    : owner.equals(reply.string()))) {
+                throw new RetryLaterException(Message.of("sync.target.other-server", nodes.get(i)));
+            }
+        }
+    }
+
+    public void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String holder = node.call("GET", leaseKey).string();
+        if (holder == null && verifyMayReacquire(node)) {
+            holder = reacquire(node);
+        }
+        if (!owner.equals(holder)) {
+            if (!hasOwnDataId(node) && !knownServers.matches(TargetIdentity.ofServers(node, target.isSharded()))) {
+                stopIfRejected(
+                        node,
+                        "Target node " + node + " is not the same server as before, and is used by another sync."
+                                + " Check which server the target address points to");
+            }
+            stopIfRejected(
+                    node,
+                    "This process no longer copies to the target: " + (holder == null ? "a newer process" : holder)
+                            + " took over while this process was stalled or disconnected");
+        }
+        node.call("PEXPIRE", leaseKey, LEASE_MILLIS);
+        stopIfRejected(node, membership.recheck(node));
+        registry.restoreEntry(node);
+    }
+
+    /** Whether the node has the data in which this process took the lease. */
+    public boolean hasOwnDataId(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return TargetIdentity.dataIdOf(node.call("GET", epochKey).string())
+                == epoch / TargetIdentity.EPOCHS_PER_DATA_ID;
+    }
+
+    /** Tries to take the missing lease, and returns its holder. */
+    private @Nullable String reacquire(ServerConnection node) throws RetryLaterException, InterruptedException {
+        registry.restoreAfterLeaseLoss(node); // before any other key, so that the other copies recognise the server
+        stopIfRejected(node, membership.recheckAfterLeaseLoss(node));
+        node.call("SET", leaseKey, owner, "NX", "PX", LEASE_MILLIS);
+        String holder = node.call("GET", leaseKey).string();
+        if (owner.equals(holder)) {
+            node.call("SET", epochKey, Long.toString(epoch), "NX");
+        }
+        return holder;
+    }
+
+    /**
+     * Whether this process may acquire a missing lease again: it expired without a new owner, or the target was emptied.
+     *
+     * @throws OperatorNeededException if this is another server, with data of its own, or a cut-over has ended the copy
+     */
+    private boolean verifyMayReacquire(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String storedEpoch = node.call("GET", epochKey).string();
+        if (TargetIdentity.dataIdOf(storedEpoch) == epoch / TargetIdentity.EPOCHS_PER_DATA_ID) {
+            return Long.toString(epoch).equals(storedEpoch);
+        }
+        // A later process may have handed the target over to the application while this one was frozen.
+        stopIfRejected(node, CutOverMark.rejectionReason(CutOverMark.read(node), options));
+        TargetIdentity servers = TargetIdentity.ofServers(node, target.isSharded());
+        // Recognition comes after the keys, which another thread or process of this copy may just have written.
+        if (!knownServers.matches(servers)
+                && TargetIdentity.holdsKeys(target, node)
+                && !isRecognisedAsTarget(node, servers)) {
+            stopIfRejected(
+                    node,
+                    "Target node " + node + " is not the same server as before, and holds other data. Check which"
+                            + " server the target address points to. "
+                            + pin.overwriteAdvice());
+        }
+        knownServers = servers; // set before writing, or another thread would take those keys for foreign data
+        return storedEpoch == null;
+    }
+
+    private boolean isRecognisedAsTarget(ServerConnection node, TargetIdentity servers)
+            throws RetryLaterException, InterruptedException {
+        return knownServers.matches(servers) || registry.listsKnownCopy(node) || membership.isAssignmentStored(node);
+    }
+
+    /** @throws OperatorNeededException if another process is the owner, or the target is another server now */
+    public void throwIfLost() {
+        String reason = lostReason;
+        if (reason != null) {
+            throw new OperatorNeededException(reason);
+        }
+    }
+
+    /** The commands that restore the lease and the epoch, for the transaction that flushes the target. */
+    public List<RespCommand> restoreCommands() {
+        return List.of(
+                RespCommand.of("SET", leaseKey, owner, "PX", LEASE_MILLIS),
+                RespCommand.of("SET", epochKey, Long.toString(epoch)));
+    }
+
+    /**
+     * Deletes the lease, so that a successor need not wait. Also deletes the epoch if this was the first acquisition and no copy was
+     * recorded.
+     */
+    void release(ServerConnection node) throws RetryLaterException, InterruptedException {
+        if (owner.equals(node.call("GET", leaseKey).string())) {
+            boolean unused = epoch % TargetIdentity.EPOCHS_PER_DATA_ID == 1
+                    && options.member.isOnly()
+                    && node.call("HGET", metadataKeys.recordsKey(), CopyRecord.SELECTION_FIELD)
+                                    .bytes()
+                            == null;
+            node.call(unused ? RespCommand.of("DEL", leaseKey, epochKey) : RespCommand.of("DEL", leaseKey));
+        }
+    }
+}

@@ -1,0 +1,131 @@
+package dev.lockstep.sync.internal.verify.live;
+
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.transfer.server.ChangeFeed;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
+import dev.lockstep.sync.internal.verify.side.Side;
+import dev.lockstep.sync.internal.verify.side.SideInspector;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.KeySlot;
+import io.lettuce.core.RedisException;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Collection;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/**
+ * Uses CLIENT TRACKING to collect the keys that change in the target (by the copy, another client, an expiry or an eviction), so that a
+ * running comparison reads them again.
+ */
+final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
+
+    /** Commands that client tracking does not report. The copy sends one of them only after a SWAPDB of the source. */
+    private final Set<String> untrackedCommands;
+
+    private final Side target;
+    private final RecheckKeys dirtyKeys;
+    private final BitSet slots;
+    private final List<ChangeFeed> feeds = new ArrayList<>();
+    private Set<NodeAddress> primaries = Set.of();
+    /** The shards that it does not listen to, because they have only other slots. */
+    private final Set<String> untrackedShards = new HashSet<>();
+
+    private Map<String, Long> initialCallCounts = Map.of();
+
+    /**
+     * @param slots in which the target has the compared keys
+     * @param allKeys false if other applications may use the target's other keys, and read their own streams
+     */
+    TargetChanges(Side target, RecheckKeys dirtyKeys, BitSet slots, boolean allKeys) {
+        this.slots = slots;
+        this.untrackedCommands = allKeys ? Set.of("swapdb", "xreadgroup", "xautoclaim") : Set.of("swapdb");
+        this.target = target;
+        this.dirtyKeys = dirtyKeys;
+    }
+
+    /** @throws OperatorNeededException if a primary refuses client tracking */
+    void listen(ServerAccess access) throws RetryLaterException, InterruptedException {
+        primaries = target.primaries();
+        for (NodeAddress primary : primariesWithSlots()) {
+            feeds.add(ChangeFeed.tracking(access, primary, this));
+        }
+        initialCallCounts = new SideInspector(target).callCounts(untrackedCommands);
+    }
+
+    private Collection<NodeAddress> primariesWithSlots() throws RetryLaterException, InterruptedException {
+        Set<NodeAddress> tracked = new HashSet<>(primaries);
+        if (slots.cardinality() < KeySlot.COUNT) {
+            untrackedShards.addAll(target.shards());
+            new SideInspector(target).shardsWith(slots).forEach(untrackedShards::remove);
+        }
+        try {
+            untrackedShards.forEach(shard -> tracked.remove(target.addressOf(shard)));
+            return tracked;
+        } catch (RedisException e) {
+            throw new RetryLaterException(String.valueOf(e.getMessage()));
+        }
+    }
+
+    /**
+     * Causes a round trip on each tracking connection, since a server closes connections that are idle for longer than its {@code timeout}.
+     */
+    void keepAlive() {
+        for (ChangeFeed feed : feeds) {
+            CompletableFuture<Void> unused = feed.fence();
+        }
+    }
+
+    /**
+     * Returns when every change that the target has made so far has been collected. Marks the tracking as lost if changes may have been
+     * missed.
+     */
+    void awaitAll() throws InterruptedException {
+        // A fence completes when all earlier notifications of its connection have arrived.
+        CompletableFuture<Void> fences =
+                CompletableFuture.allOf(feeds.stream().map(ChangeFeed::fence).toArray(CompletableFuture<?>[]::new));
+        if (!new SideInspector(target).callCounts(untrackedCommands).equals(initialCallCounts)) {
+            dirtyKeys.markTrackingLost("a client ran SWAPDB, XREADGROUP or XAUTOCLAIM on the target");
+        }
+        try {
+            fences.get(target.retryTimeout().toNanos(), TimeUnit.NANOSECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            dirtyKeys.markTrackingLost("a primary of the target did not respond");
+        }
+        if (!untrackedShards.isEmpty()
+                && !Collections.disjoint(untrackedShards, new SideInspector(target).shardsWith(slots))) {
+            dirtyKeys.markTrackingLost("slots of the target have moved");
+        }
+        if (!target.primaries().equals(primaries)) {
+            dirtyKeys.markTrackingLost("the target's primaries have changed");
+        }
+    }
+
+    @Override
+    public void onKeyChanged(byte[] key) {
+        dirtyKeys.add(RecheckKeys.ANY_DATABASE, key);
+    }
+
+    @Override
+    public void onFlush() {
+        dirtyKeys.markTrackingLost("a database of the target was flushed");
+    }
+
+    @Override
+    public void onDisconnected(String reason) {
+        dirtyKeys.markTrackingLost("the change tracking connection to the target was lost (" + reason + ")");
+    }
+
+    @Override
+    public void close() {
+        feeds.forEach(ChangeFeed::close);
+    }
+}

@@ -1,0 +1,77 @@
+package dev.lockstep.sync.internal.verify.scan;
+
+import dev.lockstep.sync.internal.verify.content.PairedReader;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Checks the keys of the target once the source has been scanned. It is not enough that the source has such a key: if it was created behind
+ * the scan, its value has not been compared yet. Thread-safe.
+ */
+public final class ExtraKeySearch {
+
+    private static final int HEAP_TO_FILTER_RATIO = 16;
+    private static final long MAX_FILTER_BYTES = Runtime.getRuntime().maxMemory() / HEAP_TO_FILTER_RATIO;
+    private static final double MAX_FALSE_POSITIVE_RATE = 0.01;
+
+    private final QuickPass quickPass;
+    private final PairedReader sides;
+    private final KeyBloomFilter compared;
+    private final boolean reportsExtraKeys;
+
+    /** @param reportsExtraKeys false if the search for another merged database has reported them */
+    public ExtraKeySearch(QuickPass quickPass, PairedReader sides, long expectedKeys, long seed, boolean reportsExtraKeys) {
+        this.reportsExtraKeys = reportsExtraKeys;
+        this.quickPass = quickPass;
+        this.sides = sides;
+        this.compared = new KeyBloomFilter(expectedKeys, MAX_FILTER_BYTES, seed);
+    }
+
+    /** Records keys that the scan of the source has found, and returns them. */
+    public List<byte[]> markCompared(List<byte[]> names) {
+        names.forEach(compared::add);
+        return names;
+    }
+
+    /** Returns the keys that need {@link #findSuspects}. */
+    public List<byte[]> findCandidates(List<byte[]> names) throws InterruptedException {
+        return !reportsExtraKeys || quickPass.allExistAtSource(names)
+                ? names.stream().filter(this::isUncompared).toList()
+                : names;
+    }
+
+    /** Returns the keys that the source lacks, or that are new there. */
+    public List<byte[]> findSuspects(List<byte[]> names) throws InterruptedException {
+        List<byte[]> missingKeys = sides.source().missing(names);
+        List<byte[]> suspects = new ArrayList<>(reportsExtraKeys ? sides.missingInMerged(missingKeys) : List.of());
+        Set<ByteBuffer> missing = missingKeys.stream().map(ByteBuffer::wrap).collect(Collectors.toSet());
+        names.stream()
+                .filter(name -> isUncompared(name) && !missing.contains(ByteBuffer.wrap(name)))
+                .forEach(suspects::add);
+        return suspects;
+    }
+
+    /** The doubt to report if the filter is so full that it takes many new keys for compared ones; otherwise null. */
+    public @Nullable
+    String describeOverflow(int database, long scannedKeys) {
+        double rate = compared.falsePositiveRate();
+        if (rate <= MAX_FALSE_POSITIVE_RATE) {
+            return null;
+        }
+        long neededBytes = KeyBloomFilter.bytesFor(scannedKeys);
+        return "database " + database + " has too many keys to track, so about " + Math.round(100 * rate)
+                + "% of any keys created during the comparison were not compared. "
+                + (neededBytes > MAX_FILTER_BYTES
+                        ? "Increase the heap, for example with JDK_JAVA_OPTIONS=-Xmx"
+                                + (((neededBytes * HEAP_TO_FILTER_RATIO) >> 20) + 1) + "m"
+                        : "It had more keys than estimated at the start. Compare again when it has stopped growing");
+    }
+
+    private boolean isUncompared(byte[] name) {
+        return !compared.mightContain(name);
+    }
+}

@@ -1,0 +1,113 @@
+package dev.lockstep.sync.internal.verify.scan;
+
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.verify.side.ReadCommand;
+import dev.lockstep.sync.internal.verify.side.ReadConnection;
+import dev.lockstep.sync.internal.verify.side.Retries;
+import dev.lockstep.sync.internal.verify.side.Side;
+import dev.lockstep.sync.internal.verify.side.StreamedReply;
+import dev.lockstep.topology.internal.ErrorCode;
+import io.lettuce.core.RedisException;
+import java.nio.ByteBuffer;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** Scans one shard's keys in one database. A key that exists throughout is returned at least once. Not thread-safe. */
+public final class ShardScan {
+    /* A cursor is valid only in the process that returned it. So the scan restarts after a failover or a restart of the primary. */
+
+    private final Side side;
+    private final String shard;
+    private final int database;
+    private final byte @Nullable [] match;
+
+    private String cursorRunId = "";
+    private String cursor = "0";
+    private boolean ended;
+    private boolean isFirstPage;
+
+    /** @param match the pattern for MATCH; null for all keys */
+    public ShardScan(Side side, String shard, int database, byte @Nullable [] match) {
+        this.side = side;
+        this.shard = shard;
+        this.database = database;
+        this.match = match;
+    }
+
+    /**
+     * The next keys, perhaps none; null at the end.
+     *
+     * @throws SyncException if the shard refuses, or does not answer for longer than the deployment's timeout
+     */
+    public @Nullable
+    List<byte[]> next() throws InterruptedException {
+        if (ended) {
+            return null;
+        }
+        Retries retries = new Retries(side);
+        while (side.hasShard(shard)) {
+            try {
+                ReadConnection node = side.primary(shard, database);
+                if (!node.runId().equals(cursorRunId)) {
+                    cursorRunId = node.runId();
+                    cursor = "0";
+                }
+                Page page = new Page();
+                int count =
+                        Math.max(QuickPass.BATCH_KEYS, node.roundTripTime().scaleBatchSize(BatchExecutor.BATCH_KEYS));
+                ReadCommand scan = match == null
+                        ? ReadCommand.of(page, "SCAN", cursor, "COUNT", count)
+                        : ReadCommand.of(page, "SCAN", cursor, "MATCH", match, "COUNT", count);
+                node.execute(List.of(scan));
+                String refusal = scan.refusal();
+                if (refusal == null) {
+                    isFirstPage = cursor.equals("0");
+                    cursor = page.nextCursor;
+                    ended = cursor.equals("0");
+                    return page.keys;
+                }
+                String advice = advice(refusal);
+                if (advice != null) {
+                    throw new SyncException("Cannot read the " + side + ": " + node.address() + " rejected SCAN ("
+                            + refusal + "); " + advice);
+                }
+                retries.backOffOrThrow(node.address() + " rejected SCAN (" + refusal + ")");
+            } catch (RedisException e) {
+                retries.backOffOrThrow(String.valueOf(e.getMessage()));
+            }
+        }
+        return null; // the shard gave away its last slot and left; KeyScan scans the moved slots again
+    }
+
+    /** Whether the last keys began the scan, or began it again. */
+    boolean isFirstPage() {
+        return isFirstPage;
+    }
+
+    /** What to do about a refusal that no retry ends; null for any other. */
+    static @Nullable String advice(String refusal) {
+        return switch (ErrorCode.of(refusal)) {
+            case NOPERM -> "grant the user +scan";
+            case NOAUTH -> "add the password to the URI";
+            default -> null;
+        };
+    }
+
+    private static final class Page implements StreamedReply.ReplyHandler {
+        private final List<byte[]> keys = new ArrayList<>();
+        private String nextCursor = "0";
+
+        @Override
+        public void onText(@Nullable ByteBuffer bytes, int depth, int index) {
+            if (bytes == null) {
+                return;
+            }
+            if (depth == 1) {
+                nextCursor = ReadConnection.text(bytes);
+            } else {
+                keys.add(ReadConnection.copy(bytes));
+            }
+        }
+    }
+}
