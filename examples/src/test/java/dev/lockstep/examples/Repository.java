@@ -82,6 +82,9 @@ final class Repository {
 
     private static boolean isOurs(Path file) {
         for (Path part : ROOT.relativize(file)) {
+            if (part.toString().equals("java")) {
+                return true; // below it, "target" names a package
+            }
             if (NOT_OURS.contains(part.toString())) {
                 return false;
             }

@@ -1,7 +1,5 @@
 /**
- * The exceptions of a copy, by their remedy: a retry, the repair of one key, a new full copy, or an operator.
- *
- * <p>Knows only the exception of the API.
+ * The exceptions of a copy, by their remedy: a retry, the repair of one key, a new full copy, or an operator. The formats throw them too.
  */
 @NullMarked
 package dev.lockstep.format.internal.failure;

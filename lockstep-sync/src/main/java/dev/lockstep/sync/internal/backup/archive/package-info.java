@@ -2,9 +2,9 @@
  * The on-disk format of a backup, with its readers and writers. See docs/internals/backup.md.
  *
  * <p>Data and time are stored separately. A <em>run</em> holds one shard's snapshot and the replication stream after it, addressed by
- * offset. A <em>moment</em> records each shard's replication position at one time, whether or not that data has arrived. Only the reader
- * joins the two: a moment is restorable if runs contain all its positions. So no crash or failover can leave a moment that points to wrong
- * data.
+ * offset. An <em>increment</em> is one file of that stream. A <em>moment</em> records each shard's replication position at one time,
+ * whether or not that data has arrived; users know it as a restore point. Only the reader joins the two: a moment is restorable if runs
+ * contain all its positions. So no crash or failover can leave a moment that points to wrong data.
  */
 @NullMarked
 package dev.lockstep.sync.internal.backup.archive;

@@ -62,16 +62,16 @@ final class AofCommandApplier implements AutoCloseable {
 
     AofCommandApplier(FilePass.Target target, FilePlanner planner) {
         this.primaries = target.primaries();
-        this.warnings = target.context().warnings();
+        this.warnings = target.warnings();
         this.planner = planner;
         this.memoryGuard = target.memoryGuard();
         this.dryRunSink = target.dryRun();
         this.ignoresMissingKeys = target.allowsEviction();
         this.tempKeyLock = target.tempKeyLock();
-        this.rewriter = new NonBlockingRewriter(primaries, target.selection(), target.context(), this::flushAndAwait);
+        this.rewriter = new NonBlockingRewriter(
+                primaries, target.selection(), target.targetAccess(), target.warnings(), this::flushAndAwait);
         rewriter.setAdmission(memoryGuard);
-        this.crossSlotApplier = new CrossSlotApplier(
-                primaries, SlotSets::all, target.selection(), target.context().libraries());
+        this.crossSlotApplier = new CrossSlotApplier(primaries, SlotSets::all, target.selection(), () -> {});
     }
 
     /** Sets the receiver for the progress of a RESTORE that goes in pieces. */

@@ -12,12 +12,14 @@ import dev.lockstep.format.internal.file.DataFile;
 import dev.lockstep.format.internal.file.VerifiedFile;
 import dev.lockstep.format.internal.file.VerifiedServerData;
 import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.format.internal.rdb.Loss;
 import dev.lockstep.format.internal.rdb.ModuleData;
 import dev.lockstep.format.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.backup.memory.MemoryGuard;
 import dev.lockstep.sync.internal.transfer.apply.SnapshotCopier;
 import dev.lockstep.sync.internal.transfer.apply.SnapshotInspector;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.sync.internal.transfer.target.TargetRefusedException;
 import dev.lockstep.topology.SlotRange;
@@ -26,7 +28,9 @@ import java.nio.ByteBuffer;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.locks.Lock;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -46,7 +50,10 @@ final class FilePass {
      */
     record Target(
             TargetNodes primaries,
-            CopyContext context,
+            TargetAccess targetAccess,
+            Set<Loss> allowedLosses,
+            Clocks clocks,
+            Consumer<String> warnings,
             KeySelection selection,
             @Nullable TargetCheck dryRun,
             @Nullable ReplayFilter filter,
@@ -105,13 +112,13 @@ final class FilePass {
 
     private void applyCommands(VerifiedFile file, @Nullable BitSet slots)
             throws RetryLaterException, InterruptedException {
-        CopyContext context = target.context();
+
         FilePlanner planner = new FilePlanner(
-                context.targetCapabilities(),
-                context.targetFormat(),
-                new AllowedLosses(context.allowedLosses(), context.warnings()),
+                target.targetAccess().capabilities(),
+                target.targetAccess().format(),
+                new AllowedLosses(target.allowedLosses(), target.warnings()),
                 target.selection(),
-                context.wallClockMillis(),
+                target.clocks().wallMillis(),
                 expiries.keyTimes(),
                 expiries.fieldTimes());
         long[] reportedPosition = {file.snapshotEnd()};
@@ -131,7 +138,7 @@ final class FilePass {
                     }
                 } catch (StreamStopsException e) {
                     throw new OperatorNeededException(e.reason()
-                            + (context.selection().isAll()
+                            + (target.targetAccess().selection().isAll()
                                     ? ""
                                     : ". If your key or database filters are the cause, load the files"
                                             + " unfiltered into a spare server, and sync the keys you need"
@@ -204,7 +211,7 @@ final class FilePass {
         }
         int first = selection.databaseAtTarget(Math.toIntExact(command.number(1)));
         int second = selection.databaseAtTarget(Math.toIntExact(command.number(2)));
-        if (first == second || Math.max(first, second) >= target.context().databaseCount()) {
+        if (first == second || Math.max(first, second) >= target.targetAccess().databaseCount()) {
             return false;
         }
         TargetCheck dryRun = target.dryRun();
@@ -223,7 +230,6 @@ final class FilePass {
     /** The part of the pass that concerns one snapshot. */
     private final class SnapshotPass implements SnapshotCopier.Callbacks {
 
-        private final CopyContext context = target.context();
         private long reportedPosition;
 
         void run(VerifiedFile file) throws IOException, RetryLaterException, InterruptedException {
@@ -245,15 +251,15 @@ final class FilePass {
             SnapshotCopier copier = new SnapshotCopier(
                     snapshot,
                     target.primaries(),
-                    context.targetFormat(),
-                    context.databaseCount(),
+                    target.targetAccess().format(),
+                    target.targetAccess().databaseCount(),
                     target.selection(),
-                    context.allowedLosses(),
-                    context.warnings());
+                    target.allowedLosses(),
+                    target.warnings());
             copier.setExpiryMapping(
                     expiries::mapSnapshotExpiry, expiries.areProvisional() ? expiries.fieldTimes() : null);
             copier.setAdmission(target.memoryGuard());
-            copier.setLargeValueLocks(context::largeValueLock);
+            copier.setLargeValueLocks(target.targetAccess()::largeValueLock);
             TargetCheck dryRun = target.dryRun();
             if (dryRun != null) {
                 copier.enableDryRun(dryRun);
@@ -266,15 +272,19 @@ final class FilePass {
             expiries.recordFieldTimes(copier.wroteProvisionalFieldTimes());
             copier.facts()
                     .skippedModuleTypes()
-                    .forEach(type -> context.warnings().accept(ModuleData.notCopiedWarning(type)));
+                    .forEach(type -> target.warnings().accept(ModuleData.notCopiedWarning(type)));
         }
 
         @Override
         public boolean acceptKey(int database, ByteBuffer name) {
             DatabaseKey key = new DatabaseKey(database, name);
-            if (target.selection().databaseAtTarget(database) >= context.databaseCount() && !key.isMetadataKey()) {
+            if (target.selection().databaseAtTarget(database)
+                            >= target.targetAccess().databaseCount()
+                    && !key.isMetadataKey()) {
                 throw new OperatorNeededException("There is no database for the " + key + ": the target has only "
-                        + (context.databaseCount() == 1 ? "database 0" : context.databaseCount() + " databases")
+                        + (target.targetAccess().databaseCount() == 1
+                                ? "database 0"
+                                : target.targetAccess().databaseCount() + " databases")
                         + ". Map the key's database to another with --map-database, or leave it out of --databases");
             }
             ReplayFilter filter = target.filter();

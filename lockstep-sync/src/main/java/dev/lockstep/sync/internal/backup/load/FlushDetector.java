@@ -6,8 +6,8 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.transfer.server.CommandStats;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.NodeAddress;
@@ -15,6 +15,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 
 /**
  * Detects from {@code INFO commandstats} that another client has flushed the target during a load. The load itself replays flushes key by
@@ -24,11 +25,13 @@ final class FlushDetector {
 
     private record FlushCounts(long flushAllCalls, long flushDbCalls) {}
 
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final Consumer<String> warnings;
     private final Map<NodeAddress, FlushCounts> baseline = new HashMap<>();
 
-    FlushDetector(CopyContext context) {
-        this.context = context;
+    FlushDetector(TargetAccess targetAccess, Consumer<String> warnings) {
+        this.targetAccess = targetAccess;
+        this.warnings = warnings;
     }
 
     /** Forgets the baseline, so that earlier flushes are ignored. */
@@ -49,7 +52,7 @@ final class FlushDetector {
      */
     void beginAttempt(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         recordBaseline(primaries);
-        ReplicaWait.create(primaries, context);
+        ReplicaWait.create(primaries);
     }
 
     /** @throws OperatorNeededException if a flush has removed keys of the load */
@@ -63,9 +66,8 @@ final class FlushDetector {
                         + " was flushed during the load. Stop the client that flushed it");
             }
             if (ranFlushDb) {
-                context.warnings()
-                        .accept("FLUSHDB was run on " + entry.getKey()
-                                + " during the load. If it affected a database being loaded, load the files again");
+                warnings.accept("FLUSHDB was run on " + entry.getKey()
+                        + " during the load. If it affected a database being loaded, load the files again");
             }
         }
     }
@@ -77,10 +79,12 @@ final class FlushDetector {
                 .filter(each -> each.address().equals(address))
                 .findFirst()
                 .orElseThrow();
-        return context.databaseCount() == 1
-                || (context.selection().hasDatabase(0)
+        return targetAccess.databaseCount() == 1
+                || (targetAccess.selection().hasDatabase(0)
                         && node.connection()
-                                        .call("GET", context.metadataKeys().waitMarkerKey(primaries.anySlotOf(node)))
+                                        .call(
+                                                "GET",
+                                                targetAccess.metadataKeys().waitMarkerKey(primaries.anySlotOf(node)))
                                         .bytes()
                                 == null);
     }

@@ -10,7 +10,8 @@ import dev.lockstep.format.internal.rdb.RdbFormat;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.ArrayList;
@@ -19,6 +20,7 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,16 +35,18 @@ final class FunctionLibraryLoader {
     private static final byte[] INVALID_LIBRARY = ascii("lockstep only tries these libraries");
     private static final String INVALID_LIBRARY_ERROR = "Missing library metadata";
 
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final Consumer<String> warnings;
     private final Existing existing;
     private Map<String, byte[]> librariesToLoad = new LinkedHashMap<>();
 
     /** FLUSH or APPEND; null to skip FUNCTION RESTORE. */
     private @Nullable String restorePolicy;
 
-    FunctionLibraryLoader(CopyContext context) {
-        this.context = context;
-        this.existing = context.options().existing;
+    FunctionLibraryLoader(TargetAccess targetAccess, CopyOptions options, Consumer<String> warnings) {
+        this.targetAccess = targetAccess;
+        this.warnings = warnings;
+        this.existing = options.existing;
     }
 
     /**
@@ -55,8 +59,8 @@ final class FunctionLibraryLoader {
     void check(TargetNodes primaries, List<Map<String, byte[]>> librariesByServer)
             throws RetryLaterException, InterruptedException {
         librariesByServer.forEach(librariesToLoad::putAll);
-        if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
-            if (!librariesToLoad.isEmpty() && context.selection().isAll()) {
+        if (!targetAccess.format().supports(RdbFormat.REDIS_7)) {
+            if (!librariesToLoad.isEmpty() && targetAccess.selection().isAll()) {
                 throw new OperatorNeededException("The files contain the function libraries " + names(librariesToLoad)
                         + ", but the target does not support functions. Use Redis 7.0 or later as the target."
                         + " Alternatively, add any key filter, such as --exclude 'lockstep:*': a filtered load skips the"
@@ -68,7 +72,7 @@ final class FunctionLibraryLoader {
             return;
         }
         Map<String, byte[]> atTarget = librariesOf(primaries);
-        if (!context.selection().isAll() && (atTarget == null || !atTarget.isEmpty())) {
+        if (!targetAccess.selection().isAll() && (atTarget == null || !atTarget.isEmpty())) {
             // Applications may be using the target of a partial load, so its libraries must not be replaced with older
             // code.
             if (!librariesToLoad.isEmpty()) {
@@ -224,6 +228,6 @@ final class FunctionLibraryLoader {
     }
 
     private void warn(String text) {
-        context.warnings().accept(text);
+        warnings.accept(text);
     }
 }

@@ -5,7 +5,8 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.file.VerifiedServerData;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.KeyHashSet;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.KeyHashes;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -27,13 +28,13 @@ final class KeyOwners {
     /** The heap per key. Each key is in its server's set and in {@code allKeys}, and one of the sets may be in the middle of a resize. */
     private static final int BYTES_PER_KEY = 128;
 
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
     private final Map<VerifiedServerData, ServerKeys> byServer = new LinkedHashMap<>();
     private final KeyHashSet allKeys;
 
-    KeyOwners(CopyContext context) {
-        this.context = context;
-        this.allKeys = context.newKeySet();
+    KeyOwners(TargetAccess targetAccess) {
+        this.targetAccess = targetAccess;
+        this.allKeys = KeyHashes.newSet();
     }
 
     /** @throws OperatorNeededException if two servers hold the same key */
@@ -49,7 +50,7 @@ final class KeyOwners {
         // Read the servers' files in parallel. The resolver queries the target about renamed and module commands.
         Map<VerifiedServerData, ServerKeys> scanned = new ConcurrentHashMap<>();
         files.newRunner(Runtime.getRuntime().maxMemory() - keyCount * BYTES_PER_KEY)
-                .run(servers, primaries, context, progress, (assigned, nodes, sink) -> {
+                .run(servers, primaries, targetAccess, progress, (assigned, nodes, sink) -> {
                     CommandResolver resolver = new CommandResolver(nodes.recordsConnection());
                     for (VerifiedServerData server : assigned) {
                         ServerKeys serverKeys = new ServerKeys();
@@ -97,9 +98,9 @@ final class KeyOwners {
 
         @Override
         public void onWrite(DatabaseKey key) {
-            if (!key.isMetadataKey() && context.selection().selectsSourceKey(key)) {
+            if (!key.isMetadataKey() && targetAccess.selection().selectsSourceKey(key)) {
                 byDatabase
-                        .computeIfAbsent(key.database(), ignored -> context.newKeySet())
+                        .computeIfAbsent(key.database(), ignored -> KeyHashes.newSet())
                         .add(key.database(), key.name());
             }
         }

@@ -9,12 +9,14 @@ import dev.lockstep.sync.LoadResult;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.backup.memory.TargetFullException;
 import dev.lockstep.sync.internal.transfer.apply.ExistingKeys;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.LeaseKeeper;
+import dev.lockstep.sync.internal.transfer.state.TargetLease;
 import dev.lockstep.sync.internal.transfer.state.TargetStore;
 import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.sync.internal.transfer.target.TargetRefusedException;
@@ -44,6 +46,7 @@ public final class LoadRun {
      * The option --existing says what happens to keys that the target already has: FAIL refuses to load, KEEP adds only the missing keys,
      * REPLACE deletes the selected keys first, and WIPE deletes all keys first. */
 
+    private static final Clocks CLOCKS = new Clocks(System::nanoTime, System::currentTimeMillis);
     private static final int MAX_ATTEMPTS = 3;
     private static final long POLL_MILLIS = 200;
     private static final int REQUIRED_STABLE_POLLS = 10;
@@ -94,20 +97,22 @@ public final class LoadRun {
 
     private LoadResult checkAndLoad(LoadFiles files, ServerAccess target, boolean writesData)
             throws InterruptedException {
-        CopyContext context =
-                new CopyContext(target, "files", options, reporter::warn, System::nanoTime, System::currentTimeMillis);
+        TargetLease lease = new TargetLease(target, "files", options, CLOCKS.wallMillis());
+        TargetAccess targetAccess = lease.newAccess(reporter::warn, CLOCKS.nanos());
         // Permits are extra keys by which a copy blocks late writes of its lost connections. A load cannot use them,
         // because it counts the target's keys and swaps databases outside of transactions.
-        context.fence().disablePermits();
+        targetAccess.fence().disablePermits();
         // With --existing keep, this reports the keys that are not loaded because the target already has them.
         KeptKeyReporter keptKeys = new KeptKeyReporter(reporter.listener());
-        TargetLoader loader = new TargetLoader(context, files, loadOptions, keptKeys);
-        try (LeaseKeeper leaseKeeper = acquireLease(loader, context, writesData)) {
+        TargetLoader loader =
+                new TargetLoader(targetAccess, options, CLOCKS, reporter::warn, files, loadOptions, keptKeys);
+        try (LeaseKeeper leaseKeeper = acquireLease(loader, targetAccess, lease, writesData)) {
             UnfinishedLoadMarker unfinishedMarker;
             long targetKeyCount;
-            try (TargetNodes primaries = context.connect()) {
-                unfinishedMarker = new UnfinishedLoadMarker(primaries, context);
-                targetKeyCount = dryRun(loader, primaries, unfinishedMarker, context, leaseKeeper, writesData);
+            try (TargetNodes primaries = targetAccess.connect()) {
+                unfinishedMarker = new UnfinishedLoadMarker(primaries, options.selection, CLOCKS, reporter::warn);
+                targetKeyCount =
+                        dryRun(loader, primaries, unfinishedMarker, targetAccess, lease, leaseKeeper, writesData);
             }
             if (!writesData) {
                 keptKeys.summary(false).ifPresent(reporter::warn);
@@ -115,21 +120,22 @@ public final class LoadRun {
             }
             boolean done = false;
             try {
-                LoadResult result = loadWithRetries(loader, keptKeys, unfinishedMarker, context, leaseKeeper);
+                LoadResult result =
+                        loadWithRetries(loader, keptKeys, unfinishedMarker, targetAccess, lease, leaseKeeper);
                 done = true;
                 return result;
             } catch (TargetFullException e) {
                 if (options.existing == Existing.KEEP) {
                     throw e;
                 }
-                removeLoaded(loader, unfinishedMarker, context);
+                removeLoaded(loader, unfinishedMarker, targetAccess);
                 throw new SyncException(
                         e.getMessage()
                                 + ".\nThe keys loaded so far were deleted, so the target has none of the selected keys",
                         e);
             } finally {
                 if (targetChanged && !done) {
-                    removeTemporaryKeys(loader, unfinishedMarker, context);
+                    removeTemporaryKeys(loader, unfinishedMarker, targetAccess);
                 }
             }
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException | TargetFullException e) {
@@ -148,11 +154,12 @@ public final class LoadRun {
      * Acquires the lease, which a server at its maxmemory refuses to store. A killed load may have filled the server with temporary
      * keys. So this removes them without the lease, and tries once more.
      */
-    private LeaseKeeper acquireLease(TargetLoader loader, CopyContext context, boolean writesData)
+    private LeaseKeeper acquireLease(
+            TargetLoader loader, TargetAccess targetAccess, TargetLease lease, boolean writesData)
             throws RetryLaterException, InterruptedException {
         for (boolean mayClean = writesData; ; mayClean = false) {
             try {
-                return LeaseKeeper.start(context);
+                return LeaseKeeper.start(targetAccess, lease, options);
             } catch (OperatorNeededException e) {
                 if (!(e.getCause() instanceof RetryLaterException cause && cause.code() == ErrorCode.OOM)) {
                     throw e;
@@ -166,12 +173,11 @@ public final class LoadRun {
                             e);
                 }
             }
-            try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
+            try (TargetNodes primaries = targetAccess.connectWithoutLease()) {
                 // Delete only while no other process holds the lease. recordsConnection() leads to the owner of slot
                 // 0, which stores the lease.
-                context.lease().awaitNoOwner(primaries.recordsConnection());
-                loader.removeStagedKeys(
-                        primaries, bytes -> context.lease().awaitNoOwner(primaries.recordsConnection()));
+                lease.awaitNoOwner(primaries.recordsConnection());
+                loader.removeStagedKeys(primaries, bytes -> lease.awaitNoOwner(primaries.recordsConnection()));
             }
         }
     }
@@ -180,9 +186,10 @@ public final class LoadRun {
      * Deletes the loaded keys after the target has run out of memory. The partial data is of no use, and would leave the target nearly
      * full.
      */
-    private static void removeLoaded(TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, CopyContext context)
+    private static void removeLoaded(
+            TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, TargetAccess targetAccess)
             throws RetryLaterException, InterruptedException {
-        try (TargetNodes primaries = context.connect()) {
+        try (TargetNodes primaries = targetAccess.connect()) {
             if (loader.hasWrittenFinalNames()) {
                 loader.removeSelected(primaries, bytes -> {});
             }
@@ -202,8 +209,9 @@ public final class LoadRun {
     }
 
     /** Removes the WAIT markers and temporary keys after a failed load. Only warns if that fails too. */
-    private void removeTemporaryKeys(TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, CopyContext context) {
-        try (TargetNodes primaries = context.connect()) {
+    private void removeTemporaryKeys(
+            TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, TargetAccess targetAccess) {
+        try (TargetNodes primaries = targetAccess.connect()) {
             ReplicaWait.removeMarkers(primaries);
             loader.removeLeftovers(primaries, bytes -> {});
             if (!loader.hasWrittenFinalNames() && !unfinishedMarker.existedAtStart()) {
@@ -229,14 +237,15 @@ public final class LoadRun {
             TargetLoader loader,
             TargetNodes primaries,
             UnfinishedLoadMarker unfinishedMarker,
-            CopyContext context,
+            TargetAccess targetAccess,
+            TargetLease lease,
             LeaseKeeper leaseKeeper,
             boolean writesData)
             throws RetryLaterException, InterruptedException {
         // Throws if the target's registry of copies lists one that conflicts with this load.
-        context.lease().registry().register(primaries.recordsConnection());
+        lease.registry().register(primaries.recordsConnection());
         if (options.existing == Existing.FAIL) {
-            new ExistingKeys(primaries, context).requireNone(ExistingKeys.Operation.LOAD);
+            new ExistingKeys(primaries, targetAccess, lease, reporter::warn).requireNone(ExistingKeys.Operation.LOAD);
         }
         if (options.existing == Existing.KEEP) {
             // KEEP would preserve the partial data of an earlier unfinished load, so this throws or warns if there was
@@ -263,9 +272,9 @@ public final class LoadRun {
             Reference.reachabilityFence(reserve);
         }
         if (options.existing == Existing.WIPE) {
-            new ExistingKeys(primaries, context).warnOfWipe();
+            new ExistingKeys(primaries, targetAccess, lease, reporter::warn).warnOfWipe();
         } else if (options.existing == Existing.REPLACE && !writesData) {
-            new ExistingKeys(primaries, context).warnOfReplace();
+            new ExistingKeys(primaries, targetAccess, lease, reporter::warn).warnOfReplace();
         }
         return primaries.keyCount() - MetadataKeys.LEASE_KEY_COUNT - (unfinishedMarker.existedAtStart() ? 1 : 0);
     }
@@ -274,16 +283,17 @@ public final class LoadRun {
             TargetLoader loader,
             KeptKeyReporter keptKeys,
             UnfinishedLoadMarker unfinishedMarker,
-            CopyContext context,
+            TargetAccess targetAccess,
+            TargetLease lease,
             LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
         for (int attempt = 1; ; attempt++) {
-            try (TargetNodes primaries = attempt == 1 ? connect(context) : connectWhenSlotsStable(context)) {
+            try (TargetNodes primaries = attempt == 1 ? connect(targetAccess) : connectWhenSlotsStable(targetAccess)) {
                 reporter.beginPhase(LoadListener.Phase.LOAD, loader.files().totalBytes());
                 targetChanged = true;
                 new TargetStore(primaries).deleteCopyRecords(); // a stopped copy must not resume on other data
                 if (options.existing == Existing.WIPE) {
-                    new ExistingKeys(primaries, context).wipe();
+                    new ExistingKeys(primaries, targetAccess, lease, reporter::warn).wipe();
                 } else if (options.existing == Existing.REPLACE
                         || (options.existing == Existing.FAIL && loader.hasWrittenFinalNames())) {
                     loader.removeSelected(primaries, progressSink(primaries, leaseKeeper));
@@ -299,7 +309,7 @@ public final class LoadRun {
                         primaries,
                         options.existing == Existing.KEEP ? keptKeys : concurrentWrites,
                         progressSink(primaries, leaseKeeper));
-                awaitReplicas(primaries, context);
+                awaitReplicas(primaries);
                 leaseKeeper.throwIfFailed();
                 if (options.existing != Existing.KEEP) {
                     unfinishedMarker.clear(primaries);
@@ -320,13 +330,13 @@ public final class LoadRun {
     }
 
     /** Connects, retrying until the timeout so as to outlast a failover. */
-    private static TargetNodes connect(CopyContext context) throws RetryLaterException, InterruptedException {
-        long startNanos = context.nowNanos();
+    private static TargetNodes connect(TargetAccess targetAccess) throws RetryLaterException, InterruptedException {
+        long startNanos = CLOCKS.nowNanos();
         while (true) {
             try {
-                return connectWritable(context, /* requireStableSlots= */ false);
+                return connectWritable(targetAccess, /* requireStableSlots= */ false);
             } catch (RetryLaterException e) {
-                if (context.nowNanos() - startNanos > context.timeout().toNanos()) {
+                if (CLOCKS.nowNanos() - startNanos > targetAccess.timeout().toNanos()) {
                     throw e;
                 }
                 Thread.sleep(POLL_MILLIS);
@@ -335,20 +345,21 @@ public final class LoadRun {
     }
 
     /** Also waits for the end of a resharding. That takes several polls, since slots look stable briefly after each migration. */
-    private TargetNodes connectWhenSlotsStable(CopyContext context) throws RetryLaterException, InterruptedException {
-        long startNanos = context.nowNanos();
+    private TargetNodes connectWhenSlotsStable(TargetAccess targetAccess)
+            throws RetryLaterException, InterruptedException {
+        long startNanos = CLOCKS.nowNanos();
         for (int stablePolls = 0;
                 stablePolls < REQUIRED_STABLE_POLLS
-                        && context.targetCapabilities().sharded();
+                        && targetAccess.capabilities().sharded();
                 Thread.sleep(POLL_MILLIS)) {
             try {
-                connectWritable(context, /* requireStableSlots= */ true).close();
+                connectWritable(targetAccess, /* requireStableSlots= */ true).close();
                 stablePolls++;
             } catch (RetryLaterException e) {
                 if (!e.areSlotsMoving()) {
                     break;
                 }
-                if (context.nowNanos() - startNanos > RESHARDING_TIMEOUT.toNanos()) {
+                if (CLOCKS.nowNanos() - startNanos > RESHARDING_TIMEOUT.toNanos()) {
                     throw e;
                 }
                 stablePolls = 0;
@@ -356,7 +367,7 @@ public final class LoadRun {
                         + " minutes for the migration to finish");
             }
         }
-        return connect(context);
+        return connect(targetAccess);
     }
 
     /**
@@ -364,9 +375,9 @@ public final class LoadRun {
      *
      * @param requireStableSlots whether to fail while a slot is migrating or importing
      */
-    private static TargetNodes connectWritable(CopyContext context, boolean requireStableSlots)
+    private static TargetNodes connectWritable(TargetAccess targetAccess, boolean requireStableSlots)
             throws RetryLaterException, InterruptedException {
-        TargetNodes primaries = context.connect();
+        TargetNodes primaries = targetAccess.connect();
         try {
             if (requireStableSlots) {
                 TargetKeyScan.requireNoOpenSlots(primaries);
@@ -389,9 +400,8 @@ public final class LoadRun {
         };
     }
 
-    private void awaitReplicas(TargetNodes primaries, CopyContext context)
-            throws RetryLaterException, InterruptedException {
-        ReplicaWait replicas = ReplicaWait.create(primaries, context);
+    private void awaitReplicas(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        ReplicaWait replicas = ReplicaWait.create(primaries);
         try {
             replicas.await();
         } catch (RetryLaterException e) {

@@ -16,7 +16,8 @@ import dev.lockstep.format.internal.key.KeyHashSet;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.format.internal.key.Staging;
 import dev.lockstep.format.internal.rdb.ValueSize;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.KeyHashes;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.internal.KeySlot;
@@ -90,13 +91,13 @@ final class MissingKeys {
     private boolean selectsAnyKey;
 
     /** @param sharedSlots the slots that have keys in the files of several servers */
-    MissingKeys(CopyContext context, BitSet sharedSlots, long expiredBeforeMillis) {
-        this.selection = context.selection();
+    MissingKeys(TargetAccess targetAccess, BitSet sharedSlots, long expiredBeforeMillis) {
+        this.selection = targetAccess.selection();
         this.sharedSlots = sharedSlots;
         this.expiredBeforeMillis = expiredBeforeMillis;
-        this.missing = context.newBoundedKeySet();
-        this.probablyExpired = context.newBoundedKeySet();
-        this.expired = context.newBoundedKeySet();
+        this.missing = KeyHashes.newBoundedSet(targetAccess.memory());
+        this.probablyExpired = KeyHashes.newBoundedSet(targetAccess.memory());
+        this.expired = KeyHashes.newBoundedSet(targetAccess.memory());
     }
 
     /** @param slots the only slots in which the selection has keys; null for any */

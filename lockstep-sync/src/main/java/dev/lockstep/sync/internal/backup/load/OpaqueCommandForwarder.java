@@ -12,7 +12,7 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.KeyText;
 import dev.lockstep.format.internal.key.Staging;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.Plural;
@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
@@ -36,7 +37,8 @@ final class OpaqueCommandForwarder {
      * cannot reconfigure or stop a server. */
 
     private final TargetNodes primaries;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final Consumer<String> warnings;
     private final KeySelection selection;
     private final AofCommandApplier applier;
     private final Map<String, byte[]> scriptsBySha;
@@ -50,7 +52,8 @@ final class OpaqueCommandForwarder {
             Map<String, byte[]> scriptsBySha) {
         this.resolver = resolver;
         this.primaries = target.primaries();
-        this.context = target.context();
+        this.targetAccess = target.targetAccess();
+        this.warnings = target.warnings();
         this.selection = target.selection();
         this.applier = applier;
         this.scriptsBySha = scriptsBySha;
@@ -91,7 +94,7 @@ final class OpaqueCommandForwarder {
         // Commands of the search module that change no key, such as index definitions, are skipped with a warning.
         String searchCommand = SearchCommands.clientCommandName(args);
         if (searchCommand != null) {
-            context.warnings().accept(SearchCommands.skippedWarning(searchCommand));
+            warnings.accept(SearchCommands.skippedWarning(searchCommand));
             return;
         }
         List<byte[]> keys = requireKeys(args);
@@ -162,15 +165,15 @@ final class OpaqueCommandForwarder {
             return -1;
         }
         if (selectedCount < keys.size()
-                || context.selection().mapping().renamesKeys()
+                || targetAccess.selection().mapping().renamesKeys()
                 || (keys.isEmpty() && !selection.withStaging(Staging.NONE).isAll())) {
             throw new OperatorNeededException(args.name()
                     + " may write keys that are excluded or renamed. Load only this AOF, unfiltered, into"
                     + " a standalone server, and then sync from that server");
         }
-        if (selection.databaseAtTarget(database) >= context.databaseCount()) {
+        if (selection.databaseAtTarget(database) >= targetAccess.databaseCount()) {
             throw new OperatorNeededException(args.name() + " writes to database " + database
-                    + ", but the target has only " + Plural.of(context.databaseCount(), "database")
+                    + ", but the target has only " + Plural.of(targetAccess.databaseCount(), "database")
                     + ". Choose another target, or use --map-database");
         }
         Set<Integer> slots = keys.stream().map(KeySlot::of).collect(Collectors.toSet());
@@ -193,9 +196,8 @@ final class OpaqueCommandForwarder {
         if (!areNamesUnchanged(keysOfScript(args)) || (keysOfScript(args).isEmpty() && !selection.isAll())) {
             throw stagingUnsupported(args);
         }
-        context.warnings()
-                .accept("The files contain scripts, which are run again on the target. TTLs set by these"
-                        + " scripts count from the time of the load, so keys may expire late");
+        warnings.accept("The files contain scripts, which are run again on the target. TTLs set by these"
+                + " scripts count from the time of the load, so keys may expire late");
         applier.forwardScript(unit, slot, selection.databaseAtTarget(database), args);
     }
 

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.backup.load;
 
 import dev.lockstep.format.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.util.ArrayList;
 import java.util.List;
@@ -69,14 +69,15 @@ final class ParallelRunner {
      *
      * @param primaries the caller's connections, which are used instead if the job runs on the calling thread
      */
-    <T> void run(List<T> items, TargetNodes primaries, CopyContext context, ProgressSink progress, TargetJob<T> job)
+    <T> void run(
+            List<T> items, TargetNodes primaries, TargetAccess targetAccess, ProgressSink progress, TargetJob<T> job)
             throws RetryLaterException, InterruptedException {
         if (!isParallelFor(items.size())) {
             job.run(items, primaries, progress);
             return;
         }
         run(items, progress, (assigned, sink) -> {
-            try (TargetNodes connections = context.connect()) {
+            try (TargetNodes connections = targetAccess.connect()) {
                 job.run(assigned, connections, sink);
             }
         });

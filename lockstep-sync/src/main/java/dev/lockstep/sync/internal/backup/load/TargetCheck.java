@@ -19,7 +19,8 @@ import dev.lockstep.sync.internal.backup.memory.MemoryEstimator;
 import dev.lockstep.sync.internal.transfer.apply.DryRunSink;
 import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
@@ -28,6 +29,7 @@ import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.OptionalLong;
+import java.util.function.Consumer;
 
 /**
  * The dry run of a load: checks everything that the load would send against the target's commands, permissions, size limits and memory.
@@ -38,7 +40,8 @@ final class TargetCheck implements DryRunSink {
     private static final byte[] STAGED_PREFIX = ascii(Staging.PREFIX);
 
     private final TargetNodes primaries;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final CopyOptions options;
 
     /**
      * Collects the required commands, and tests in batches that the target permits them, without running them. {@code verifyPending} tests
@@ -57,16 +60,22 @@ final class TargetCheck implements DryRunSink {
     private boolean scansTarget;
     private boolean loadsAnyKey;
 
-    TargetCheck(TargetNodes primaries, CopyContext context, MemoryEstimator memory)
+    TargetCheck(
+            TargetNodes primaries,
+            TargetAccess targetAccess,
+            CopyOptions options,
+            Consumer<String> warnings,
+            MemoryEstimator memory)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
-        this.context = context;
+        this.targetAccess = targetAccess;
+        this.options = options;
 
-        this.permissions = new TargetPermissionProbe(primaries, context);
-        this.sizeLimits = new TargetSizeLimits(context);
+        this.permissions = new TargetPermissionProbe(primaries, targetAccess, warnings);
+        this.sizeLimits = new TargetSizeLimits(warnings);
         this.memory = memory;
         this.resolver = new CommandResolver(primaries.recordsConnection());
-        this.probeKey = context.metadataKeys().probeKey();
+        this.probeKey = options.selection.metadataKeys().probeKey();
     }
 
     @Override
@@ -99,7 +108,7 @@ final class TargetCheck implements DryRunSink {
                 command == null ? OptionalLong.empty() : CommandExpiry.expireAtMillis(command, args);
         if (command != ReplicatedCommand.HPEXPIREAT && command != ReplicatedCommand.HSETEX) {
             hasExpiryTimes |= expiryMillis.isPresent();
-        } else if (!ProvisionalTimes.acceptsFieldExpiry(context.targetFormat(), expiryMillis.orElse(0))) {
+        } else if (!ProvisionalTimes.acceptsFieldExpiry(targetAccess.format(), expiryMillis.orElse(0))) {
             throw new OperatorNeededException(
                     args.name() + " on the key '" + KeyText.abbreviate(Staging.finalNameOf(args.bytes(1)))
                             + "' sets a hash field to expire at Unix time " + expiryMillis.orElse(0)
@@ -222,20 +231,20 @@ final class TargetCheck implements DryRunSink {
      */
     void finish(LoadExpiries expiries, boolean usesStaging) throws RetryLaterException, InterruptedException {
         requireKeyCommands("SET 1", "DEL", "HGETALL");
-        boolean wipesTarget = context.options().existing == Existing.WIPE;
+        boolean wipesTarget = options.existing == Existing.WIPE;
         if (wipesTarget) {
             permissions.require("MULTI");
             permissions.require("WAIT", "0", "1");
         }
         if (usesStaging) {
             requireScanAndUnlink();
-        } else if (context.options().existing == Existing.REPLACE
+        } else if (options.existing == Existing.REPLACE
                 || (wipesTarget && !permissions.isPermitted("FLUSHALL", "ASYNC"))) {
             // Existing keys are deleted by a scan. UNLINK is required only if there are keys to delete.
             requireScan();
             permissions.verifyPending();
             if (!permissions.isPermitted("UNLINK", probeKey)
-                    && new TargetSweep(primaries, SlotSets.all(), wipesTarget ? KeySelection.ALL : context.selection())
+                    && new TargetSweep(primaries, SlotSets.all(), wipesTarget ? KeySelection.ALL : options.selection)
                             .hasKeys()) {
                 requireScanAndUnlink();
             }

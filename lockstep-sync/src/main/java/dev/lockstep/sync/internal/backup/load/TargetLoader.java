@@ -12,7 +12,10 @@ import dev.lockstep.sync.internal.backup.memory.MemoryGuard;
 import dev.lockstep.sync.internal.backup.memory.MemoryPlan;
 import dev.lockstep.sync.internal.backup.memory.TargetMemory;
 import dev.lockstep.sync.internal.transfer.apply.LargeValueWriter;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.target.KeyHashes;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
@@ -31,6 +34,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.locks.Lock;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -54,7 +58,10 @@ final class TargetLoader {
     private static final long POLL_MILLIS = 50;
     private static final Duration LAZY_FREE_TIMEOUT = Duration.ofMinutes(1);
 
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final CopyOptions options;
+    private final Clocks clocks;
+    private final Consumer<String> warnings;
     private final LoadFiles files;
     private final List<VerifiedServerData> servers;
     private final LoadOptions loadOptions;
@@ -88,16 +95,26 @@ final class TargetLoader {
     /** Whether any attempt has written keys under their final names. */
     private boolean hasWrittenFinalNames;
 
-    TargetLoader(CopyContext context, LoadFiles files, LoadOptions loadOptions, KeptKeyReporter keptKeys) {
+    TargetLoader(
+            TargetAccess targetAccess,
+            CopyOptions options,
+            Clocks clocks,
+            Consumer<String> warnings,
+            LoadFiles files,
+            LoadOptions loadOptions,
+            KeptKeyReporter keptKeys) {
         this.keptKeys = keptKeys;
-        this.flushDetector = new FlushDetector(context);
-        this.context = context;
+        this.flushDetector = new FlushDetector(targetAccess, warnings);
+        this.targetAccess = targetAccess;
+        this.options = options;
+        this.clocks = clocks;
+        this.warnings = warnings;
         this.files = files;
         this.servers = files.servers();
         this.loadOptions = loadOptions;
         this.hasCommands = servers.stream().anyMatch(server -> server.commandCount() > 0);
-        this.expiries = new LoadExpiries(hasCommands, loadOptions.asOfMillis(), context.wallClockMillis());
-        this.libraries = new FunctionLibraryLoader(context);
+        this.expiries = new LoadExpiries(hasCommands, loadOptions.asOfMillis(), clocks.wallMillis());
+        this.libraries = new FunctionLibraryLoader(targetAccess, options, warnings);
         this.runner = files.newRunner(Runtime.getRuntime().maxMemory());
     }
 
@@ -116,7 +133,7 @@ final class TargetLoader {
      */
     MemoryPlan check(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         BitSet sharedSlots = assignSelections(primaries, progress);
-        boolean keepsExistingKeys = context.options().existing == Existing.KEEP;
+        boolean keepsExistingKeys = options.existing == Existing.KEEP;
         boolean hidesHistory = hasCommands && !loadOptions.replaysInPlace();
         staging = new Staging(primaries.isSharded(), keepsExistingKeys || hidesHistory, sharedSlots, false);
         if (keepsExistingKeys) {
@@ -143,18 +160,17 @@ final class TargetLoader {
                 .orElse(0);
         // With an "as of" time, keys get back the TTL that they had then, so none is skipped as expired (0).
         MissingKeys result = new MissingKeys(
-                context, staging.sharedSlots(), loadOptions.asOfMillis().isPresent() ? 0 : targetNowMillis);
+                targetAccess, staging.sharedSlots(), loadOptions.asOfMillis().isPresent() ? 0 : targetNowMillis);
         CommandResolver resolver = new CommandResolver(primaries.recordsConnection());
         for (VerifiedServerData server : servers) {
             BitSet slots = serversMayWriteSameKey ? null : server.server().slots();
             result.readFiles(server, Objects.requireNonNull(selections.get(server)), slots, resolver, progress);
         }
         if (!result.isComplete()) {
-            context.warnings()
-                    .accept(
-                            "The Java heap is too small to track all keys in the files. The load will be slower and use more"
-                                    + " memory on the target, and a dry run may not list all skipped keys. Increase the heap, for"
-                                    + " example with JDK_JAVA_OPTIONS=-Xmx8g");
+            warnings.accept(
+                    "The Java heap is too small to track all keys in the files. The load will be slower and use more"
+                            + " memory on the target, and a dry run may not list all skipped keys. Increase the heap, for"
+                            + " example with JDK_JAVA_OPTIONS=-Xmx8g");
         }
         flushDetector.recordBaseline(primaries);
         result.readTarget(primaries, keptKeys, progress);
@@ -175,7 +191,7 @@ final class TargetLoader {
                 seenSlots.or(slots);
             }
         }
-        KeyOwners owners = new KeyOwners(context);
+        KeyOwners owners = new KeyOwners(targetAccess);
         // If slots do not separate the servers' keys, the files are scanned to find which server holds each key. The
         // shards of one backup (a single source) need no scan: staging resolves their shared slots.
         boolean mayOverlap =
@@ -186,7 +202,7 @@ final class TargetLoader {
         serversMayWriteSameKey = mayOverlap && hasCommands;
         for (VerifiedServerData server : servers) {
             BitSet slots = server.server().slots();
-            KeySelection selection = context.selection();
+            KeySelection selection = options.selection;
             if (serversMayWriteSameKey) {
                 selection = selection.skipping(owners.heldByOthers(server));
             } else if (slots != null && slots.cardinality() < KeySlot.COUNT) {
@@ -220,7 +236,9 @@ final class TargetLoader {
     private void dryRun(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         TargetMemory memory = new TargetMemory(
                 primaries,
-                context,
+                targetAccess,
+                options,
+                warnings,
                 loadOptions.allowsEviction(),
                 loadOptions.ignoresMemory(),
                 loadOptions.fit(),
@@ -229,7 +247,7 @@ final class TargetLoader {
         Map<VerifiedServerData, Map<String, byte[]>> librariesByServer = new ConcurrentHashMap<>();
         List<List<VerifiedServerData>> groups = groups();
         boolean isParallel = runner.isParallelFor(groups.size());
-        runner.run(groups, primaries, context, progress, (assigned, nodes, sink) -> {
+        runner.run(groups, primaries, targetAccess, progress, (assigned, nodes, sink) -> {
             TargetCheck threadCheck = isParallel ? newCheck(nodes, memory) : check;
             for (List<VerifiedServerData> group : assigned) {
                 for (VerifiedServerData server : group) {
@@ -248,7 +266,7 @@ final class TargetLoader {
             check.requireKeyCommands("RENAME KEY");
         }
         check.finish(expiries, !staging.isNone());
-        if (!context.selection().withoutMapping().isAll()
+        if (!options.selection.withoutMapping().isAll()
                 && !(missingKeys == null ? check.loadsAnyKey() : missingKeys.selectsAnyKey())) {
             throw new OperatorNeededException(
                     "No key in the files matches the filters. Check --include, --exclude and --databases");
@@ -263,7 +281,7 @@ final class TargetLoader {
     }
 
     private boolean overwritesKeys() {
-        return context.options().existing == Existing.REPLACE || context.options().existing == Existing.WIPE;
+        return options.existing == Existing.REPLACE || options.existing == Existing.WIPE;
     }
 
     private TargetCheck newCheck(TargetNodes primaries, TargetMemory memory)
@@ -271,11 +289,14 @@ final class TargetLoader {
         long heapBytes = Runtime.getRuntime().maxMemory() / 8 / runner.threadsFor(groups().size());
         return new TargetCheck(
                 primaries,
-                context,
+                targetAccess,
+                options,
+                warnings,
                 new MemoryEstimator(
                         memory,
                         primaries,
-                        context,
+                        targetAccess,
+                        clocks,
                         heapBytes,
                         hasCommands,
                         missingKeys == null ? key -> true : missingKeys::isMissing));
@@ -293,13 +314,16 @@ final class TargetLoader {
         return new FilePass(
                         new FilePass.Target(
                                 primaries,
-                                context,
+                                targetAccess,
+                                options.allowedLosses,
+                                clocks,
+                                warnings,
                                 selection,
                                 check,
                                 missingKeys == null
                                         ? null
                                         : missingKeys.filterForRound(server, round, memoryPlan.rounds()),
-                                new MemoryGuard(memoryPlan, primaries, context),
+                                new MemoryGuard(memoryPlan, primaries, targetAccess, clocks),
                                 loadOptions.allowsEviction(),
                                 tempKeyLock),
                         expiries,
@@ -333,7 +357,7 @@ final class TargetLoader {
         }
         libraries.load(primaries);
         // The guard stops the load before a primary reaches its maxmemory.
-        MemoryGuard guard = new MemoryGuard(memoryPlan, primaries, context);
+        MemoryGuard guard = new MemoryGuard(memoryPlan, primaries, targetAccess, clocks);
         ProgressSink roundProgress = progress.dividedBy(memoryPlan.rounds()).polling(guard);
         for (int round = finishedRounds; round < memoryPlan.rounds(); round = ++finishedRounds) {
             expiries.resetExpiredCount();
@@ -380,7 +404,7 @@ final class TargetLoader {
         boolean sequential = !memoryPlan.allowsParallelLoads()
                 && (hasCommands || !memoryPlan.guardedNodes().isEmpty());
         (sequential ? ParallelRunner.SEQUENTIAL : runner)
-                .run(groups(), primaries, context, progress, (assigned, nodes, sink) -> {
+                .run(groups(), primaries, targetAccess, progress, (assigned, nodes, sink) -> {
                     for (List<VerifiedServerData> group : assigned) {
                         loadGroup(group, round, nodes, sink);
                     }
@@ -396,7 +420,7 @@ final class TargetLoader {
                 // a key wins.
                 BitSet importing = server.server().importing();
                 new StagedKeys(primaries, staging, progress)
-                        .finishShard(name -> importing.get(context.selection().sourceSlot(name)));
+                        .finishShard(name -> importing.get(options.selection.sourceSlot(name)));
             }
         }
     }
@@ -405,24 +429,28 @@ final class TargetLoader {
     private void finalizeExpiries(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         if (expiries.areProvisional()) {
-            KeySelection selection = context.selection().withStaging(staging.afterShards());
+            KeySelection selection = options.selection.withStaging(staging.afterShards());
             expiries.startFinalizing();
-            runner.run(slotsByNode(primaries, selection), primaries, context, progress, (assigned, nodes, sink) -> {
-                for (BitSet slots : assigned) {
-                    expiries.finalizeTimes(nodes, slots, selection, context.newKeySet(), sink);
-                }
-            });
+            runner.run(
+                    slotsByNode(primaries, selection), primaries, targetAccess, progress, (assigned, nodes, sink) -> {
+                        for (BitSet slots : assigned) {
+                            expiries.finalizeTimes(nodes, slots, selection, KeyHashes.newSet(), sink);
+                        }
+                    });
         }
     }
 
     /** Removes the selected keys that the target has. */
     void removeSelected(TargetNodes primaries, ProgressSink progress) throws RetryLaterException, InterruptedException {
         runner.run(
-                slotsByNode(primaries, context.selection()), primaries, context, progress, (assigned, nodes, sink) -> {
+                slotsByNode(primaries, options.selection),
+                primaries,
+                targetAccess,
+                progress,
+                (assigned, nodes, sink) -> {
                     for (BitSet slots : assigned) {
                         // Delete in all databases (-1), and spare no slot.
-                        sink.runScan(
-                                new TargetSweep(nodes, slots, context.selection()).deletionScan(-1, slot -> false));
+                        sink.runScan(new TargetSweep(nodes, slots, options.selection).deletionScan(-1, slot -> false));
                     }
                 });
     }
@@ -446,7 +474,7 @@ final class TargetLoader {
     /** Removes the temporary keys that this load, or an earlier one, has left. */
     void removeLeftovers(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
-        new LargeValueWriter(primaries, context.selection()).removeLeftovers(slot -> true);
+        new LargeValueWriter(primaries, options.selection).removeLeftovers(slot -> true);
         if (!staging.isNone()) {
             removeStagedKeys(primaries, progress);
         }
@@ -462,17 +490,16 @@ final class TargetLoader {
     void warnOfLeftovers(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
         if (new StagedKeys(primaries, staging, progress).anyExist()) {
-            context.warnings()
-                    .accept("An interrupted load left temporary keys (lockstep:load:*) on the target. This dry run"
-                            + " counts their memory as used, but a real run removes them first");
+            warnings.accept("An interrupted load left temporary keys (lockstep:load:*) on the target. This dry run"
+                    + " counts their memory as used, but a real run removes them first");
         }
     }
 
     /** A server frees removed keys in the background, and until then they count for its maxmemory. */
     private void awaitLazyFree(TargetNodes primaries, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
-        long startNanos = context.nowNanos();
-        while (context.nowNanos() - startNanos < LAZY_FREE_TIMEOUT.toNanos()
+        long startNanos = clocks.nowNanos();
+        while (clocks.nowNanos() - startNanos < LAZY_FREE_TIMEOUT.toNanos()
                 && primaries.readFacts().stream()
                         .anyMatch(server ->
                                 server.number("maxmemory") > 0 && server.number("lazyfree_pending_objects") > 0)) {
@@ -490,12 +517,10 @@ final class TargetLoader {
                     + ". Raise its maxmemory. If the target is a cache that may lose keys, use --allow-eviction");
         }
         if (evicted > 0) {
-            context.warnings()
-                    .accept(message
-                            + (hasCommands
-                                    ? ". A key that was evicted and then modified by a later AOF command"
-                                            + " may be incomplete"
-                                    : ""));
+            warnings.accept(message
+                    + (hasCommands
+                            ? ". A key that was evicted and then modified by a later AOF command" + " may be incomplete"
+                            : ""));
         }
     }
 

@@ -4,7 +4,7 @@ import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.transfer.server.Reply;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.util.ArrayList;
@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -35,11 +36,14 @@ final class TargetPermissionProbe {
             "^NOPERM|no permissions|unknown (sub)?command|not found|wrong number of arguments",
             Pattern.CASE_INSENSITIVE);
 
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final Consumer<String> warnings;
     private final Map<TargetNode, NodePermissions> nodes = new HashMap<>();
 
-    TargetPermissionProbe(TargetNodes primaries, CopyContext context) throws RetryLaterException, InterruptedException {
-        this.context = context;
+    TargetPermissionProbe(TargetNodes primaries, TargetAccess targetAccess, Consumer<String> warnings)
+            throws RetryLaterException, InterruptedException {
+        this.targetAccess = targetAccess;
+        this.warnings = warnings;
         for (TargetNode primary : primaries.all()) {
             nodes.put(primary, new NodePermissions(primary));
         }
@@ -95,7 +99,7 @@ final class TargetPermissionProbe {
 
         NodePermissions(TargetNode primary) throws RetryLaterException, InterruptedException {
             this.primary = primary;
-            try (TargetNode separate = context.connectExtra(primary)) {
+            try (TargetNode separate = targetAccess.connectExtra(primary)) {
                 Reply reply = separate.connection().callOrError(MULTI);
                 if (!(reply instanceof Reply.Failure)) {
                     reply = separate.connection().callOrError("EXEC");
@@ -172,9 +176,8 @@ final class TargetPermissionProbe {
                 throws RetryLaterException, InterruptedException {
             List<Reply> replies = transactionRefusal == null ? probeByQueueing(commands) : probeByAclDryRun(commands);
             if (replies.isEmpty()) {
-                context.warnings()
-                        .accept("Cannot check whether " + primary.address()
-                                + " permits the commands that the load uses. This check requires +multi +exec");
+                warnings.accept("Cannot check whether " + primary.address()
+                        + " permits the commands that the load uses. This check requires +multi +exec");
             }
             List<@Nullable String> refusals = new ArrayList<>();
             for (int i = 0; i < commands.size(); i++) {
@@ -193,7 +196,7 @@ final class TargetPermissionProbe {
 
         private List<Reply> probeByQueueing(List<RespCommand> commands)
                 throws RetryLaterException, InterruptedException {
-            try (TargetNode separate = context.connectExtra(primary)) {
+            try (TargetNode separate = targetAccess.connectExtra(primary)) {
                 // First check with a harmless command that MULTI really queues, since a proxy might run the commands
                 // at once.
                 boolean queues = separate.connection().callOrError(MULTI) instanceof Reply.Status

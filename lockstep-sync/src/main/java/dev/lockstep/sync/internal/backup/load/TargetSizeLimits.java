@@ -5,12 +5,12 @@ import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.KeyText;
 import dev.lockstep.format.internal.key.Staging;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /**
@@ -32,7 +32,7 @@ final class TargetSizeLimits {
 
     private record TrackedString(int database, long minBytes) {}
 
-    private final CopyContext context;
+    private final Consumer<String> warnings;
     /** The limits in bytes, keyed by node address and setting name; -1 if the node does not reveal the setting. */
     private final Map<String, Long> limits = new HashMap<>();
 
@@ -40,8 +40,8 @@ final class TargetSizeLimits {
     private final Map<ByteBuffer, TrackedString> recentStrings =
             new LinkedHashMap<>(16, 0.75f, /* accessOrder= */ true);
 
-    TargetSizeLimits(CopyContext context) {
-        this.context = context;
+    TargetSizeLimits(Consumer<String> warnings) {
+        this.warnings = warnings;
     }
 
     /**
@@ -109,9 +109,8 @@ final class TargetSizeLimits {
             limits.put(primary.address() + setting, limit);
         }
         if (limit < 0 && setting.equals(MAX_BULK_LEN)) {
-            context.warnings()
-                    .accept("The files contain values larger than 1 MB. Cannot check whether " + primary.address()
-                            + " accepts them, because it does not report " + MAX_BULK_LEN);
+            warnings.accept("The files contain values larger than 1 MB. Cannot check whether " + primary.address()
+                    + " accepts them, because it does not report " + MAX_BULK_LEN);
         } else if (limit >= 0 && length > limit) {
             throw new OperatorNeededException(
                     command.name() + " on the key '" + KeyText.abbreviate(Staging.finalNameOf(command.bytes(1)))

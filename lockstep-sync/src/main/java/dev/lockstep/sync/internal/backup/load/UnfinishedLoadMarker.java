@@ -3,9 +3,10 @@ package dev.lockstep.sync.internal.backup.load;
 import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.time.Instant;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,13 +14,18 @@ import org.jspecify.annotations.Nullable;
  * time and the key selection. Confined to one thread.
  */
 final class UnfinishedLoadMarker {
-    private final CopyContext context;
+    private final KeySelection selection;
+    private final Clocks clocks;
+    private final Consumer<String> warnings;
     private final String key;
     /** The value left by an earlier load; null if there was none. */
     private final @Nullable String earlierMarker;
 
-    UnfinishedLoadMarker(TargetNodes primaries, CopyContext context) throws RetryLaterException, InterruptedException {
-        this.context = context;
+    UnfinishedLoadMarker(TargetNodes primaries, KeySelection selection, Clocks clocks, Consumer<String> warnings)
+            throws RetryLaterException, InterruptedException {
+        this.selection = selection;
+        this.clocks = clocks;
+        this.warnings = warnings;
         this.key = primaries.metadataKeys().unfinishedLoadKey();
         this.earlierMarker =
                 primaries.recordsConnection().callOrError("GET", key).string();
@@ -44,24 +50,23 @@ final class UnfinishedLoadMarker {
                 + String.valueOf(earlierMarker).replaceFirst(" of ", ", selection: ")
                 + "). Its keys may have stale values and placeholder TTLs of thousands of years";
         String deleteCommand = "DEL '" + key + "' on the target";
-        if (earlierLoadSelected(KeySelection.ALL) || earlierLoadSelected(context.selection())) {
+        if (earlierLoadSelected(KeySelection.ALL) || earlierLoadSelected(selection)) {
             throw new OperatorNeededException(problem
                     + ", which --existing keep would not fix. Repeat that load with --existing replace, which"
                     + " discards application writes to the selected keys. To use --existing keep anyway,"
                     + " first run " + deleteCommand);
         }
         if (earlierMarker != null) {
-            context.warnings()
-                    .accept(problem + ". Repeat that load with --existing replace, or delete its keys and run "
-                            + deleteCommand);
+            warnings.accept(problem + ". Repeat that load with --existing replace, or delete its keys and run "
+                    + deleteCommand);
         }
     }
 
     /** Call this before a load that writes keys directly under their final names. */
     void set(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         if (coversEarlier()) {
-            Instant now = Instant.ofEpochMilli(context.wallClockMillis().getAsLong());
-            primaries.recordsConnection().call("SET", key, now + " of " + context.selection());
+            Instant now = Instant.ofEpochMilli(clocks.nowMillis());
+            primaries.recordsConnection().call("SET", key, now + " of " + selection);
         }
     }
 
@@ -74,6 +79,6 @@ final class UnfinishedLoadMarker {
 
     /** Whether this load replaces all keys of the earlier one, so that it may overwrite and delete the key. */
     private boolean coversEarlier() {
-        return earlierMarker == null || context.selection().isAll() || earlierLoadSelected(context.selection());
+        return earlierMarker == null || selection.isAll() || earlierLoadSelected(selection);
     }
 }

@@ -6,7 +6,8 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.rdb.ConvertedValue;
 import dev.lockstep.format.internal.rdb.RdbType;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.KeySlot;
@@ -59,18 +60,19 @@ public final class MemoryEstimator {
     public MemoryEstimator(
             TargetMemory memory,
             TargetNodes primaries,
-            CopyContext context,
+            TargetAccess targetAccess,
+            Clocks clocks,
             long maxHeapBytes,
             boolean hasCommands,
             Predicate<DatabaseKey> survivesLoad) {
         this.memory = memory;
         this.primaries = primaries;
-        this.wallClockMillis = context.wallClockMillis();
+        this.wallClockMillis = clocks.wallMillis();
         this.hasCommands = hasCommands;
         this.newTable = layout ->
                 new KeySizeTable(layout, maxHeapBytes / primaries.all().size(), survivesLoad);
         this.commandSizes = new CommandSizeEstimator(
-                key -> tableOf(primaries.isSharded() ? KeySlot.of(key) : 0, true), context.targetFormat());
+                key -> tableOf(primaries.isSharded() ? KeySlot.of(key) : 0, true), targetAccess.format());
     }
 
     /**

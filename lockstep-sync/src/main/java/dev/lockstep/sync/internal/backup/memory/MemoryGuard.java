@@ -8,8 +8,9 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.rdb.ConvertedValue;
 import dev.lockstep.sync.internal.transfer.apply.WriteAdmission;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ServerFacts;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.io.IOException;
@@ -78,16 +79,18 @@ public final class MemoryGuard implements WriteAdmission {
     }
 
     private final TargetNodes primaries;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final Clocks clocks;
     private final MemoryPlan plan;
     private final Map<TargetNode, Account> accounts = new HashMap<>();
     private long nextPollNanos;
 
-    public MemoryGuard(MemoryPlan plan, TargetNodes primaries, CopyContext context) {
+    public MemoryGuard(MemoryPlan plan, TargetNodes primaries, TargetAccess targetAccess, Clocks clocks) {
         this.primaries = primaries;
-        this.context = context;
+        this.targetAccess = targetAccess;
+        this.clocks = clocks;
         this.plan = plan;
-        this.nextPollNanos = context.nowNanos();
+        this.nextPollNanos = clocks.nowNanos();
         // A primary that the plan lacks, because it was promoted after the memory check, gets the profile of any other
         // primary.
         plan.guardedNodes().values().stream()
@@ -166,7 +169,7 @@ public final class MemoryGuard implements WriteAdmission {
                 account.profile.layout,
                 args.totalBytes(),
                 ReplicatedCommand.of(args) == ReplicatedCommand.RESTORE
-                        ? CommandSizeEstimator.sizeOfRestore(args, context.targetFormat(), account.profile.layout, 0)
+                        ? CommandSizeEstimator.sizeOfRestore(args, targetAccess.format(), account.profile.layout, 0)
                                 .estimatedBytes()
                         : args.totalBytes() + (long) BYTES_PER_ARGUMENT * args.argCount());
         if (!account.tryCharge(bytes)) {
@@ -251,10 +254,10 @@ public final class MemoryGuard implements WriteAdmission {
      * Measures periodically even while the load writes nothing, since applications may come to need the memory that the loaded keys hold.
      */
     public void poll() throws RetryLaterException, InterruptedException {
-        if (accounts.isEmpty() || context.nowNanos() - nextPollNanos < 0) {
+        if (accounts.isEmpty() || clocks.nowNanos() - nextPollNanos < 0) {
             return;
         }
-        long startNanos = context.nowNanos();
+        long startNanos = clocks.nowNanos();
         for (ServerFacts facts : primaries.readFacts()) {
             for (Account account : accounts.values()) {
                 if (account.primary.address().equals(facts.address()) && account.headroomBytes(facts) < 0) {
@@ -262,7 +265,7 @@ public final class MemoryGuard implements WriteAdmission {
                 }
             }
         }
-        nextPollNanos = context.nowNanos() + intervalNanosFor(context.nowNanos() - startNanos);
+        nextPollNanos = clocks.nowNanos() + intervalNanosFor(clocks.nowNanos() - startNanos);
     }
 
     private static long intervalNanosFor(long roundTripNanos) {
@@ -303,7 +306,7 @@ public final class MemoryGuard implements WriteAdmission {
         /** Deducts the bytes in any case, and returns whether the credit covered them and has not expired. */
         boolean tryCharge(long bytes) {
             creditBytes -= bytes;
-            return creditBytes >= 0 && context.nowNanos() - expiresAtNanos < 0;
+            return creditBytes >= 0 && clocks.nowNanos() - expiresAtNanos < 0;
         }
 
         long headroomBytes(ServerFacts facts) {
@@ -317,11 +320,11 @@ public final class MemoryGuard implements WriteAdmission {
          * @throws TargetFullException if the wait times out, or more than a quarter of the reserve is in use
          */
         void measureAndCharge(long bytes) throws RetryLaterException, InterruptedException {
-            long startNanos = context.nowNanos();
+            long startNanos = clocks.nowNanos();
             ServerFacts facts = LimitedNode.readFacts(primary);
-            long roundTripNanos = context.nowNanos() - startNanos;
+            long roundTripNanos = clocks.nowNanos() - startNanos;
             while (headroomBytes(facts) < bytes + marginBytes) {
-                boolean timedOut = context.nowNanos() - startNanos > RECLAIM_NANOS;
+                boolean timedOut = clocks.nowNanos() - startNanos > RECLAIM_NANOS;
                 if (timedOut && headroomBytes(facts) >= bytes) {
                     marginBytes = 0;
                     break;
@@ -347,7 +350,7 @@ public final class MemoryGuard implements WriteAdmission {
             long rehashBytes = REHASH_BYTES_PER_KEY * facts.keyCount();
             creditBytes =
                     Math.max(Math.min(freeBytes, profile.reserveBytes / 4), (freeBytes - rehashBytes) / CREDIT_DIVISOR);
-            expiresAtNanos = context.nowNanos() + intervalNanosFor(roundTripNanos);
+            expiresAtNanos = clocks.nowNanos() + intervalNanosFor(roundTripNanos);
         }
     }
 }

@@ -10,7 +10,8 @@ import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerFacts;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
@@ -20,6 +21,7 @@ import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
@@ -73,7 +75,8 @@ public final class TargetMemory {
     }
 
     private final TargetNodes primaries;
-    private final CopyContext context;
+    private final CopyOptions options;
+    private final Consumer<String> warnings;
     private final boolean allowsEviction;
     private final boolean ignoresMemory;
     private final FitRequirement fit;
@@ -96,20 +99,22 @@ public final class TargetMemory {
 
     public TargetMemory(
             TargetNodes primaries,
-            CopyContext context,
+            TargetAccess targetAccess,
+            CopyOptions options,
+            Consumer<String> warnings,
             boolean allowsEviction,
             boolean ignoresMemory,
             FitRequirement fit,
             boolean renamesKeys)
             throws RetryLaterException, InterruptedException {
         this.primaries = primaries;
-        this.context = context;
+        this.options = options;
+        this.warnings = warnings;
         this.allowsEviction = allowsEviction;
         this.ignoresMemory = ignoresMemory;
         this.fit = ignoresMemory ? FitRequirement.NEVER : fit;
-        this.keepsExistingKeys = context.options().existing == Existing.KEEP;
-        this.targetMayBeInUse =
-                keepsExistingKeys || (!context.selection().isAll() && context.options().existing != Existing.WIPE);
+        this.keepsExistingKeys = options.existing == Existing.KEEP;
+        this.targetMayBeInUse = keepsExistingKeys || (!options.selection.isAll() && options.existing != Existing.WIPE);
         for (TargetNode primary : primaries.all()) {
             ServerFacts facts = LimitedNode.readFacts(primary);
             boolean evicts = allowsEviction && facts.mayEvict();
@@ -118,12 +123,12 @@ public final class TargetMemory {
                         "Cannot check whether the data fits: " + primary.address() + " does not report its maxmemory");
             } else if (facts.number("maxmemory") > 0
                     && !(evicts && facts.text("maxmemory_policy").startsWith("allkeys"))) {
-                byte[] probeKey = ascii(context.metadataKeys().probeKey(primaries.anySlotOf(primary)));
+                byte[] probeKey = ascii(options.selection.metadataKeys().probeKey(primaries.anySlotOf(primary)));
                 limitedNodes.put(
-                        primary.address(), LimitedNode.of(primary, facts, probeKey, context.targetFormat(), evicts));
+                        primary.address(), LimitedNode.of(primary, facts, probeKey, targetAccess.format(), evicts));
                 if (facts.unallocatedBacklogBytes() > 0) {
                     BacklogGrowth backlog = new BacklogGrowth(renamesKeys);
-                    backlog.addDeletions(context.options().existing == Existing.REPLACE ? facts.keyCount() : 0);
+                    backlog.addDeletions(options.existing == Existing.REPLACE ? facts.keyCount() : 0);
                     backlogs.put(primary.address(), backlog);
                 }
             }
@@ -249,7 +254,7 @@ public final class TargetMemory {
 
     /** The source's memory usage per target primary. It includes what no estimate covers, such as the data of modules. */
     private long sourceUsedPerPrimary() {
-        return context.selection().isAll()
+        return options.selection.isAll()
                 ? groups.values().stream().mapToLong(FileGroup::sourceUsedBytes).sum()
                         / primaries.all().size()
                 : 0;
@@ -313,9 +318,9 @@ public final class TargetMemory {
     }
 
     private boolean deletesKeys() throws RetryLaterException, InterruptedException {
-        return switch (context.options().existing) {
+        return switch (options.existing) {
             case WIPE -> primaries.keyCount() > MetadataKeys.LEASE_KEY_COUNT;
-            case REPLACE -> new TargetSweep(primaries, SlotSets.all(), context.selection()).hasKeys();
+            case REPLACE -> new TargetSweep(primaries, SlotSets.all(), options.selection).hasKeys();
             case FAIL, KEEP -> false;
         };
     }
@@ -327,20 +332,19 @@ public final class TargetMemory {
 
     private void warn(String text) {
         isCertainToFit = false;
-        context.warnings().accept(text);
+        warnings.accept(text);
     }
 
     /** Estimates the bytes that each primary frees by deleting existing keys before the load; Long.MAX_VALUE stands for all of its data. */
     private Map<TargetNode, Long> estimateFreedBytes() throws RetryLaterException, InterruptedException {
         Map<TargetNode, Long> freed = new HashMap<>();
-        boolean replaces = context.options().existing == Existing.REPLACE;
-        if (context.options().existing == Existing.WIPE
-                || (replaces && context.selection().isAll())) {
+        boolean replaces = options.existing == Existing.REPLACE;
+        if (options.existing == Existing.WIPE || (replaces && options.selection.isAll())) {
             long bytes =
                     limitedNodes.isEmpty() || primaries.keyCount() <= MetadataKeys.LEASE_KEY_COUNT ? 0 : Long.MAX_VALUE;
             primaries.all().forEach(primary -> freed.put(primary, bytes));
         } else if (replaces && !limitedNodes.isEmpty()) {
-            TargetKeyScan.of(primaries, SlotSets.all(), context.selection(), (primary, database, keys) -> {
+            TargetKeyScan.of(primaries, SlotSets.all(), options.selection, (primary, database, keys) -> {
                         if (limitedNodes.containsKey(primary.address()) && !keys.isEmpty()) {
                             for (Reply size : primary.connection()
                                     .callAll(keys.stream()

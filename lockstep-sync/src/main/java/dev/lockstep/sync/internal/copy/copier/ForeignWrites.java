@@ -7,10 +7,11 @@ import dev.lockstep.sync.internal.transfer.server.CommandStats;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.source.WriteDetector;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyMetadata;
 import dev.lockstep.sync.internal.transfer.state.CopyMetadata.Field;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
+import dev.lockstep.sync.internal.transfer.state.TargetLease;
 import dev.lockstep.sync.internal.transfer.state.TargetStore;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.internal.InfoText;
@@ -85,19 +86,20 @@ public final class ForeignWrites {
     }
 
     private final TargetNodes target;
-    private final CopyContext context;
+    private final TargetLease lease;
+    private final CopyOptions options;
     private final CopyMetadata metadata;
 
-    public ForeignWrites(TargetNodes target, CopyContext context) {
+    public ForeignWrites(TargetNodes target, TargetLease lease, CopyOptions options) {
         this.target = target;
-        this.context = context;
+        this.lease = lease;
+        this.options = options;
         this.metadata = new CopyMetadata(new TargetStore(target));
     }
 
     /** Whether the copy is the only writer of the whole target. Otherwise the statistics tell nothing. */
-    public static boolean areDetectable(CopyContext context) {
-        return !context.selection().sharesTarget()
-                && context.options().eventualMember().isOnly();
+    public static boolean areDetectable(CopyOptions options) {
+        return !options.selection.sharesTarget() && options.eventualMember().isOnly();
     }
 
     /** Call it when the copy has stopped, if foreign writes {@link #areDetectable}. */
@@ -164,11 +166,11 @@ public final class ForeignWrites {
     /** The calls that each server had when the copy last wrote, as far as they are known. */
     private Map<String, Calls> readBaseline() throws RetryLaterException, InterruptedException {
         Map<String, Calls> byRunId = new HashMap<>();
-        if (areDetectable(context) && metadata.read(Field.SOURCE) != null) {
+        if (areDetectable(options) && metadata.read(Field.SOURCE) != null) {
             // A server that the copy has never seen, and that has never been a replica, has only had others' writes.
             InfoText info = target.recordsConnection().facts().info();
             String runId = String.valueOf(info.field("run_id"));
-            if (context.lease().pin().isNewProcess(runId) && "0".equals(info.field("total_net_repl_input_bytes"))) {
+            if (lease.pin().isNewProcess(runId) && "0".equals(info.field("total_net_repl_input_bytes"))) {
                 byRunId.put(runId, Calls.NONE);
             }
         }

@@ -7,11 +7,12 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.Staging;
 import dev.lockstep.format.internal.rdb.PayloadContent;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.target.ExpiryGrace;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -32,16 +33,18 @@ final class KeyComparison {
 
     private final ServerConnection source;
     private final ExpiryQuery sourceExpiry;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final Clocks clocks;
 
     private long total;
     private long missing;
     private long changed;
 
-    KeyComparison(ServerConnection source, ExpiryQuery sourceExpiry, CopyContext context) {
+    KeyComparison(ServerConnection source, ExpiryQuery sourceExpiry, TargetAccess targetAccess, Clocks clocks) {
         this.source = source;
         this.sourceExpiry = sourceExpiry;
-        this.context = context;
+        this.targetAccess = targetAccess;
+        this.clocks = clocks;
     }
 
     long total() {
@@ -63,10 +66,10 @@ final class KeyComparison {
                 .filter(name -> Staging.kindOf(name) == null) // a restore into the source renames these
                 .map(name -> DatabaseKey.of(database, name))
                 .toList();
-        context.throttle().keys().acquire(keys.size());
+        targetAccess.throttle().keys().acquire(keys.size());
         total += keys.size();
         Set<DatabaseKey> absent = new HashSet<>(keys);
-        for (int sourceDatabase : context.selection().sourceDatabases(database)) {
+        for (int sourceDatabase : targetAccess.selection().sourceDatabases(database)) {
             List<Reply> expiries = source.callInDatabase(
                     sourceDatabase,
                     keys.stream()
@@ -88,7 +91,7 @@ final class KeyComparison {
     }
 
     private byte[] sourceName(DatabaseKey key) {
-        return context.selection().toSourceKeys(key).get(0).bytes();
+        return targetAccess.selection().toSourceKeys(key).get(0).bytes();
     }
 
     private void countUnexpired(ServerConnection target, Set<DatabaseKey> absent)
@@ -96,7 +99,7 @@ final class KeyComparison {
         List<ExpiryQuery.PendingExpiry> expiries = absent.stream()
                 .map(key -> target.expiryQuery().send(target, key.bytes()))
                 .toList();
-        long dueMillis = context.wallClockMillis().getAsLong() + EXPIRY_MARGIN_MILLIS;
+        long dueMillis = clocks.nowMillis() + EXPIRY_MARGIN_MILLIS;
         for (ExpiryQuery.PendingExpiry expiry : expiries) {
             long millis = expiry.awaitMillis();
             long trueMillis = ExpiryGrace.hasGrace(millis) ? ExpiryGrace.withoutGrace(millis) : millis;

@@ -5,13 +5,15 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.failure.SourceLostDataException;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.internal.copy.copier.SourceHistory.Relation;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyMetadata;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
 import dev.lockstep.sync.internal.transfer.state.TargetStore;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.SlotRange;
@@ -37,13 +39,18 @@ public final class LossDetector {
 
     private static final Logger LOG = LoggerFactory.getLogger(LossDetector.class);
 
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final CopyOptions options;
+    private final Clocks clocks;
     private final TargetNodes target;
     private final TargetStore store;
     private final SourceLossGuard guard;
 
-    public LossDetector(CopyContext context, TargetNodes target, SourceLossGuard guard) {
-        this.context = context;
+    public LossDetector(
+            TargetAccess targetAccess, CopyOptions options, Clocks clocks, TargetNodes target, SourceLossGuard guard) {
+        this.targetAccess = targetAccess;
+        this.options = options;
+        this.clocks = clocks;
         this.target = target;
         this.store = new TargetStore(target);
         this.guard = guard;
@@ -108,7 +115,7 @@ public final class LossDetector {
         }
         // Until the first full copy is done, the target may hold the keys that the user wants replaced.
         boolean isRecognised = !history.process().runId().isEmpty();
-        if (!wasLive && (context.options().existing != Existing.FAIL || !isRecognised)) {
+        if (!wasLive && (options.existing != Existing.FAIL || !isRecognised)) {
             return null;
         }
         LOG.info("Source node {} has a new history; checking that it has the target's data", primary);
@@ -137,8 +144,7 @@ public final class LossDetector {
         for (ShardRecord record : records) {
             Instant synced = new CopyMetadata(store, record.shardNumber()).readSyncedTime();
             if (synced != null
-                    && history.hasDroppedHistoryWithin(
-                            Duration.ofMillis(context.wallClockMillis().getAsLong() - synced.toEpochMilli()))
+                    && history.hasDroppedHistoryWithin(Duration.ofMillis(clocks.nowMillis() - synced.toEpochMilli()))
                     && lastWriteOffset(record) >= 0) {
                 return Relation.ROLLED_BACK;
             }
@@ -158,14 +164,14 @@ public final class LossDetector {
     /** @param isStrict whether the source's own changes must explain every difference */
     private @Nullable String compare(ServerConnection primary, ServerVersion version, BitSet slots, boolean isStrict)
             throws RetryLaterException, InterruptedException {
-        KeyComparison keys = new KeyComparison(primary, ExpiryQuery.of(version), context);
+        KeyComparison keys = new KeyComparison(primary, ExpiryQuery.of(version), targetAccess, clocks);
         ChangeCounts counts = isStrict ? ChangeCounts.read(primary) : ChangeCounts.UNLIMITED;
         // Reading the values is pointless once the source's changes could explain all of them.
         boolean comparesValues = counts.changes() < target.keyCount();
         TargetKeyScan scan = TargetKeyScan.of(
                 target,
                 slots,
-                context.selection(),
+                options.selection,
                 (node, database, names) -> keys.add(node.connection(), database, names, comparesValues));
         for (boolean hasMore = true; hasMore; ) {
             hasMore = scan.scanNextPage();

@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.copy.copier;
 
 import dev.lockstep.format.internal.failure.RetryLaterException;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyRecord;
 import dev.lockstep.sync.internal.transfer.state.SlotAssignment;
 import java.util.BitSet;
@@ -37,10 +36,10 @@ public interface SpoolReplay extends AutoCloseable {
     /**
      * Applies what {@link #open} has found.
      *
-     * @param context holds the target's lease
+     * @param parts holds the target's lease
      * @param assignment null unless members have shared the copy
      */
-    Result apply(CopyContext context, @Nullable SlotAssignment assignment, Consumer<String> progress)
+    Result apply(CopyParts parts, @Nullable SlotAssignment assignment, Consumer<String> progress)
             throws RetryLaterException, InterruptedException;
 
     @Override

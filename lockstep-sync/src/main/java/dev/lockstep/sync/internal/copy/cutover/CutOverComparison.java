@@ -1,16 +1,15 @@
 package dev.lockstep.sync.internal.copy.cutover;
 
 import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier;
 import dev.lockstep.sync.internal.copy.cutover.CutOverDecision.Baseline;
 import dev.lockstep.sync.internal.copy.cutover.CutOverDecision.Step;
 import dev.lockstep.sync.internal.copy.cutover.SourcePause.PrimaryPosition;
 import dev.lockstep.sync.internal.copy.keywise.KeywiseCopier;
-import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
 import dev.lockstep.sync.internal.transfer.proof.IncrementalProof;
 import dev.lockstep.sync.internal.transfer.server.ShardNodes;
 import dev.lockstep.sync.internal.transfer.source.ChangeDetection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.topology.Shard;
 import java.util.HashMap;
 import java.util.List;
@@ -32,11 +31,11 @@ import org.jspecify.annotations.Nullable;
  */
 final class CutOverComparison implements AutoCloseable {
 
-    private final RunningCopy copy;
+    private final ControlledCopy copy;
     /** Follows the replication streams or, as a {@code KeywiseCopier}, copies changed keys individually ("key by key"). */
     private final SourceCopier copier;
 
-    private final CopyContext context;
+    private final CopyParts parts;
     private final WriteStopMode stopMode;
     private final Proof proof;
     private final Consumer<String> progress;
@@ -53,10 +52,10 @@ final class CutOverComparison implements AutoCloseable {
     private CompletableFuture<Void> keywiseCatchUp = CompletableFuture.completedFuture(null);
 
     /** @param progress receives a line for the user at each step */
-    CutOverComparison(RunningCopy copy, WriteStopMode stopMode, Proof proof, Consumer<String> progress) {
+    CutOverComparison(ControlledCopy copy, WriteStopMode stopMode, Proof proof, Consumer<String> progress) {
         this.copy = copy;
         this.copier = copy.copier();
-        this.context = copy.context();
+        this.parts = copy.parts();
         this.stopMode = stopMode;
         this.proof = proof;
         this.progress = progress;
@@ -67,7 +66,11 @@ final class CutOverComparison implements AutoCloseable {
         Baseline before = currentBaseline();
         // begin() starts to track the changed keys. It returns null if the target cannot report its changes.
         IncrementalProof.Comparison started = canCompareEarly() && proof instanceof IncrementalProof incremental
-                ? incremental.begin(context.changedKeys(), context.repairRequests(), context.target(), progress)
+                ? incremental.begin(
+                        parts.changedKeys(),
+                        parts.repairRequests(),
+                        parts.targetAccess().servers(),
+                        progress)
                 : null;
         earlyComparison = started;
         baseline = started == null ? null : before;
@@ -207,7 +210,7 @@ final class CutOverComparison implements AutoCloseable {
      * before their copy has begun.
      */
     private List<PrimaryPosition> filterOwnShards(List<PrimaryPosition> positions) {
-        if (context.options().member.isOnly()) {
+        if (parts.options().member.isOnly()) {
             return positions;
         }
         Set<String> shards =
@@ -224,7 +227,7 @@ final class CutOverComparison implements AutoCloseable {
             return earlyComparison.verifyRemaining();
         }
         return proof instanceof IncrementalProof incremental
-                ? incremental.verifyAll(progress, context::nowNanos)
+                ? incremental.verifyAll(progress, parts::nowNanos)
                 : proof.holds();
     }
 

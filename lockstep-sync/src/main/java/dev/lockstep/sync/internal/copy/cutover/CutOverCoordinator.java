@@ -9,9 +9,9 @@ import dev.lockstep.sync.internal.copy.copier.SourceCopier;
 import dev.lockstep.sync.internal.copy.cutover.CutOverDecision.Baseline;
 import dev.lockstep.sync.internal.copy.cutover.CutOverDecision.Step;
 import dev.lockstep.sync.internal.copy.cutover.SourcePause.PrimaryPosition;
-import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
 import dev.lockstep.sync.internal.copy.preflight.CutOverChecks;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
+import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
@@ -45,9 +45,10 @@ public final class CutOverCoordinator implements CutOverTask {
         void awaitAlive() throws InterruptedException;
     }
 
-    private final RunningCopy copy;
+    private final ControlledCopy copy;
     private final SourceCopier copier;
-    private final CopyContext context;
+    private final Clocks clocks;
+
     /**
      * Pauses the source's writes, and renews the pause. The pause is <em>broken</em> if a write may have been accepted, as after a
      * failover. In mode STOPPED this object only checks that the primaries stay the same.
@@ -94,7 +95,7 @@ public final class CutOverCoordinator implements CutOverTask {
     private List<PrimaryPosition> positions = List.of();
 
     public CutOverCoordinator(
-            RunningCopy copy,
+            ControlledCopy copy,
             TargetHandOver handOver,
             CutOverFollowers followers,
             CutOverRequest.Options options,
@@ -104,7 +105,7 @@ public final class CutOverCoordinator implements CutOverTask {
             Requester requester) {
         this.copy = copy;
         this.copier = copy.copier();
-        this.context = copy.context();
+        this.clocks = copy.parts().clocks();
         this.handOver = handOver;
         this.followers = followers;
         this.options = options;
@@ -114,8 +115,8 @@ public final class CutOverCoordinator implements CutOverTask {
         this.requester = requester;
         this.progress = listener::step;
         this.comparison = new CutOverComparison(copy, stopMode, proof, progress);
-        this.pause = new SourcePause(copy.source(), stopMode == WriteStopMode.PAUSE, context::nowNanos, progress);
-        this.writeMonitor = new SourceWriteMonitor(copy.source(), context::nowNanos, options.minQuietPeriod());
+        this.pause = new SourcePause(copy.source(), stopMode == WriteStopMode.PAUSE, clocks::nowNanos, progress);
+        this.writeMonitor = new SourceWriteMonitor(copy.source(), clocks::nowNanos, options.minQuietPeriod());
         this.activityAtStop = writeMonitor.activity();
         this.failoverGuard = new SentinelFailoverGuard(copy.source());
         this.closure = new SourceClosure(copy.source(), !options.leavesSourceOpen(), progress);
@@ -132,13 +133,14 @@ public final class CutOverCoordinator implements CutOverTask {
                 followers.throwIfFailed();
                 progress.accept(line);
             });
-            new CutOverChecks(copy.source(), context.target(), context.options())
+            new CutOverChecks(copy.source(), targetServers(), copy.parts().options())
                     .requirePossible(pause.usesClientPause(), options.leavesSourceOpen());
             requireSameAddresses();
             followers.throwIfFailed();
             if (stopMode == WriteStopMode.ASK) {
                 startWriteMonitor();
-                stopWaiter = new WriterStopWaiter(writeMonitor, context, progress, listener::stopTheWriters);
+                stopWaiter = new WriterStopWaiter(
+                        writeMonitor, clocks, copy.parts().changedKeys(), progress, listener::stopTheWriters);
             }
             return runSteps(options.hold());
         } finally {
@@ -167,7 +169,12 @@ public final class CutOverCoordinator implements CutOverTask {
                     return result;
                 }
                 case REPORT_UNEQUAL -> {
-                    return new CutOver(/* done= */ false, positions.isEmpty() ? Duration.ZERO : timeWithoutWrites(), Duration.ZERO, false, List.of());
+                    return new CutOver(
+                            /* done= */ false,
+                            positions.isEmpty() ? Duration.ZERO : timeWithoutWrites(),
+                            Duration.ZERO,
+                            false,
+                            List.of());
                 }
             }
         }
@@ -259,7 +266,7 @@ public final class CutOverCoordinator implements CutOverTask {
     }
 
     private Step awaitCatchUp(Step step) throws InterruptedException {
-        long startNanos = context.nowNanos();
+        long startNanos = clocks.nowNanos();
         long lastReportNanos = startNanos;
         while (true) {
             if (stopMode == WriteStopMode.ASK && writeMonitor.activity().hasWritesSince(activityAtStop)) {
@@ -269,14 +276,14 @@ public final class CutOverCoordinator implements CutOverTask {
             if (backlog != null) {
                 pause.throwIfBroken();
                 copy.throwIfFailed();
-                if (context.nowNanos() - lastReportNanos > RunningCopy.REPORT_INTERVAL.toNanos()) {
-                    lastReportNanos = context.nowNanos();
+                if (clocks.nowNanos() - lastReportNanos > ControlledCopy.REPORT_INTERVAL.toNanos()) {
+                    lastReportNanos = clocks.nowNanos();
                     progress.accept("Waiting for the last writes to reach the target: "
                             + CutOverProgress.describe(copier.progress()));
                 }
             }
             Step next = CutOverDecision.whileApplying(
-                    step, backlog, pause.usesClientPause(), Duration.ofNanos(context.nowNanos() - startNanos));
+                    step, backlog, pause.usesClientPause(), Duration.ofNanos(clocks.nowNanos() - startNanos));
             if (next != step) {
                 return next;
             }
@@ -358,7 +365,7 @@ public final class CutOverCoordinator implements CutOverTask {
     /** Throws if a managed service has pointed its address to a new primary, while the copy is still connected to the former primary. */
     private void requireSameAddresses() throws InterruptedException {
         AddressMoveGuard.requireNotMoved(copy.source(), "source");
-        AddressMoveGuard.requireNotMoved(context.target(), "target");
+        AddressMoveGuard.requireNotMoved(targetServers(), "target");
     }
 
     /**
@@ -394,7 +401,7 @@ public final class CutOverCoordinator implements CutOverTask {
 
     private Duration timeWithoutWrites() {
         return stopMode == WriteStopMode.ASK
-                ? Duration.ofNanos(context.nowNanos() - activityAtStop.quiet().lastWriteNanos())
+                ? Duration.ofNanos(clocks.nowNanos() - activityAtStop.quiet().lastWriteNanos())
                 : pause.elapsed();
     }
 
@@ -426,5 +433,9 @@ public final class CutOverCoordinator implements CutOverTask {
                 followers) {
             comparison.close();
         }
+    }
+
+    private ServerAccess targetServers() {
+        return copy.parts().targetAccess().servers();
     }
 }

@@ -5,8 +5,9 @@ import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.cutover.SourcePause.PrimaryPosition;
-import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
+import dev.lockstep.sync.internal.transfer.state.RandomIds;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.verify.VerifyResult;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,22 +32,26 @@ public final class CutOverFollowers implements AutoCloseable {
     static final Duration REFRESH_INTERVAL = Duration.ofMillis(100);
     private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(10);
 
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final Member self;
+    private final Clocks clocks;
     private final Consumer<String> progress;
     private final List<Follower> followers = new ArrayList<>();
     private MemberInstruction instruction = MemberInstruction.INITIAL;
     private boolean pausesSource;
 
     /** @param progress receives the lines of all members, on several threads */
-    public CutOverFollowers(CopyContext context, Consumer<String> progress) {
-        this.context = context;
+    public CutOverFollowers(TargetAccess targetAccess, Member self, Clocks clocks, Consumer<String> progress) {
+        this.targetAccess = targetAccess;
+        this.self = self;
+        this.clocks = clocks;
         this.progress = progress;
     }
 
     /** @param options {@code mayPause} must be true only if the source will really be paused */
     void sendRequests(CutOverRequest.Options options) {
         pausesSource = options.mayPause();
-        int count = context.options().member.count();
+        int count = self.count();
         for (int index = 1; index < count; index++) {
             Follower follower = new Follower(new Member(index, count), options);
             followers.add(follower);
@@ -114,7 +119,7 @@ public final class CutOverFollowers implements AutoCloseable {
      */
     private boolean await(long sequence, Duration taskInterval, WriterStopWaiter.PeriodicTask task)
             throws InterruptedException {
-        long nextTaskNanos = context.nowNanos();
+        long nextTaskNanos = clocks.nowNanos();
         long lastReportNanos = nextTaskNanos;
         while (true) {
             throwIfFailed();
@@ -127,19 +132,19 @@ public final class CutOverFollowers implements AutoCloseable {
             if (pausesSource && sequence > 0) { // the source's clients are waiting
                 pending.forEach(Follower::requireActive);
             }
-            if (context.nowNanos() - lastReportNanos > RunningCopy.REPORT_INTERVAL.toNanos()) {
-                lastReportNanos = context.nowNanos();
+            if (clocks.nowNanos() - lastReportNanos > ControlledCopy.REPORT_INTERVAL.toNanos()) {
+                lastReportNanos = clocks.nowNanos();
                 progress.accept("Waiting for sync process "
                         + pending.stream()
                                 .map(follower -> follower.member.toString())
                                 .collect(Collectors.joining(", "))
                         + " ...");
             }
-            if (context.nowNanos() - nextTaskNanos >= 0) {
+            if (clocks.nowNanos() - nextTaskNanos >= 0) {
                 if (!task.run()) {
                     return false;
                 }
-                nextTaskNanos = context.nowNanos() + taskInterval.toNanos();
+                nextTaskNanos = clocks.nowNanos() + taskInterval.toNanos();
             }
             Thread.sleep(1);
         }
@@ -162,10 +167,10 @@ public final class CutOverFollowers implements AutoCloseable {
         if (instruction.kind() != MemberInstruction.Kind.DONE) {
             followers.forEach(follower -> follower.thread.interrupt());
         }
-        long deadlineNanos = context.nowNanos() + CLOSE_TIMEOUT.toNanos();
+        long deadlineNanos = clocks.nowNanos() + CLOSE_TIMEOUT.toNanos();
         for (Follower follower : followers) {
             try {
-                follower.thread.join(Math.max(1, (deadlineNanos - context.nowNanos()) / 1_000_000));
+                follower.thread.join(Math.max(1, (deadlineNanos - clocks.nowNanos()) / 1_000_000));
             } catch (InterruptedException e) {
                 interrupted = true;
             }
@@ -191,8 +196,8 @@ public final class CutOverFollowers implements AutoCloseable {
 
         Follower(Member member, CutOverRequest.Options options) {
             this.member = member;
-            this.sender =
-                    new CutOverRequestSender(context.target(), context.metadataKeys(), member, this, context::nowNanos);
+            this.sender = new CutOverRequestSender(
+                    targetAccess.servers(), targetAccess.metadataKeys(), member, this, clocks::nowNanos);
             this.thread = new Thread(() -> sendRequest(options), "lockstep-member-" + member.index());
             thread.setDaemon(true);
         }
@@ -201,7 +206,7 @@ public final class CutOverFollowers implements AutoCloseable {
             try (sender) {
                 // newCopyId() only supplies an ID for the request. send() blocks until the member's cut-over has
                 // ended.
-                sender.send(Long.toHexString(context.newCopyId()), options);
+                sender.send(Long.toHexString(RandomIds.next()), options);
             } catch (InterruptedException e) {
                 failure = "Interrupted while waiting for that process to respond";
             } catch (RuntimeException e) {

@@ -7,13 +7,12 @@ import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.preflight.CutOverChecks;
 import dev.lockstep.sync.internal.copy.promotion.DrainRequest;
 import dev.lockstep.sync.internal.copy.promotion.DrainStatus;
 import dev.lockstep.sync.internal.transfer.proof.IncrementalProof;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.MemberKeys;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.TopologyException;
@@ -35,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * @param proofFactory creates the {@link Proof} (the check that source and target are equal), which passes its detailed result to the given
  *     consumer
  */
-public record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyResult>, Proof> proofFactory)
+public record CutOverRequestHandler(ControlledCopy copy, Function<Consumer<VerifyResult>, Proof> proofFactory)
         implements CutOverRequestReceiver.Handler {
 
     @Override
@@ -45,24 +44,26 @@ public record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyRe
             CutOverCoordinator.Requester requester,
             CutOverRequestReceiver.Leader leader)
             throws InterruptedException {
-        CopyContext context = copy.context();
+        CopyParts parts = copy.parts();
         AtomicReference<@Nullable VerifyResult> localResult = new AtomicReference<>();
         // An IncrementalProof can compare most keys while writes continue. Each process compares only the slots that
         // it copies.
         IncrementalProof incrementalProof = ((IncrementalProof) proofFactory.apply(localResult::set))
-                .inSlots(context.selection().slots());
+                .inSlots(parts.selection().slots());
         // The cut-over compares keys before the pause only if it gets an IncrementalProof. The lambda hides that type,
         // so that all keys are compared after writes have stopped.
         Proof proof = options.comparesPaused()
-                ? () -> incrementalProof.verifyAll(listener::step, context::nowNanos)
+                ? () -> incrementalProof.verifyAll(listener::step, parts::nowNanos)
                 : (Proof) incrementalProof;
-        CutOverFollowers followers = new CutOverFollowers(context, listener::step);
+        CutOverFollowers followers =
+                new CutOverFollowers(parts.targetAccess(), parts.options().member, parts.clocks(), listener::step);
         // The hand-over is the last step: it deletes the copy's state from the target, and records that a cut-over
         // from this source took place.
-        TargetHandOver handOver = new TargetHandOver(copy.leaseKeeper(), context, sourceUri());
+        TargetHandOver handOver = new TargetHandOver(
+                copy.leaseKeeper(), parts.targetAccess(), parts.lease(), parts.options(), parts.clocks(), sourceUri());
         try {
             CutOver outcome;
-            if (context.options().member.index() == 0) {
+            if (parts.options().member.index() == 0) {
                 CutOverRequest.Options resolved = checkAndResolve(options, incrementalProof, listener);
                 outcome = copy.runCutOver(
                         new CutOverCoordinator(
@@ -98,11 +99,12 @@ public record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyRe
     private CutOverRequest.Options checkAndResolve(
             CutOverRequest.Options options, IncrementalProof incrementalProof, CutOverListener listener)
             throws InterruptedException {
-        CopyContext context = copy.context();
+        CopyParts parts = copy.parts();
         boolean pauses;
         try {
-            CutOverChecks checks = new CutOverChecks(copy.source(), context.target(), context.options());
-            pauses = options.mayPause() && !context.options().writesStopped && checks.canPause();
+            CutOverChecks checks =
+                    new CutOverChecks(copy.source(), parts.targetAccess().servers(), parts.options());
+            pauses = options.mayPause() && !parts.options().writesStopped && checks.canPause();
             checks.requirePossible(pauses, options.leavesSourceOpen());
             checks.requireComparisonPermissions(incrementalProof.sourceLogin(), incrementalProof.targetLogin());
         } catch (OperatorNeededException e) {
@@ -146,8 +148,8 @@ public record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyRe
 
     @Override
     public boolean answerPromotion(ServerConnection metadataNode) throws RetryLaterException, InterruptedException {
-        CopyContext context = copy.context();
-        DrainRequest request = DrainRequest.read(metadataNode, context.metadataKeys());
+        CopyParts parts = copy.parts();
+        DrainRequest request = DrainRequest.read(metadataNode, parts.metadataKeys());
         copy.copier().setSuspended(request == DrainRequest.DRAIN);
         if (request == null) {
             return false;
@@ -160,7 +162,7 @@ public record CutOverRequestHandler(RunningCopy copy, Function<Consumer<VerifyRe
                         copy.source().detectionTime(),
                         copy.copier().backlog(),
                         CutOverProgress.describe(copy.progress()))
-                .write(metadataNode, new MemberKeys(context.metadataKeys(), context.options().member).drainStatusKey());
+                .write(metadataNode, new MemberKeys(parts.metadataKeys(), parts.options().member).drainStatusKey());
         return true;
     }
 

@@ -5,8 +5,11 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.CutOverListener;
 import dev.lockstep.sync.OrderedCutOver;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.state.TargetLease;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
@@ -67,7 +70,9 @@ public final class CutOverRequestReceiver implements AutoCloseable {
     }
 
     private final Handler handler;
-    private final CopyContext context;
+    private final TargetLease lease;
+    private final CopyOptions options;
+    private final Clocks clocks;
     private final CutOverListener listener;
     /** Accesses the two expiring keys in the target that hold the request and its status. */
     private final CutOverMailbox mailbox;
@@ -86,11 +91,19 @@ public final class CutOverRequestReceiver implements AutoCloseable {
     private volatile boolean isClosing;
     private String lastProblem = "";
 
-    public CutOverRequestReceiver(Handler handler, CopyContext context, CutOverListener listener) {
+    public CutOverRequestReceiver(
+            Handler handler,
+            TargetAccess targetAccess,
+            TargetLease lease,
+            CopyOptions options,
+            Clocks clocks,
+            CutOverListener listener) {
         this.handler = handler;
-        this.context = context;
+        this.lease = lease;
+        this.options = options;
+        this.clocks = clocks;
         this.listener = listener;
-        this.mailbox = new CutOverMailbox(context.target(), context.metadataKeys(), context.options().member);
+        this.mailbox = new CutOverMailbox(targetAccess.servers(), options.selection.metadataKeys(), options.member);
         thread.setDaemon(true);
     }
 
@@ -136,7 +149,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
             if (request == null
                     || request.isCancelled()
                     || request.id().equals(status.requestId())
-                    || !request.recipient().equals(context.lease().owner())) {
+                    || !request.recipient().equals(lease.owner())) {
                 return null;
             }
             mailbox.writeStatus(CutOverStatus.accepted(request.id()));
@@ -157,7 +170,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
         worker.setDaemon(true);
         worker.start();
         try {
-            long lastSeenNanos = context.nowNanos();
+            long lastSeenNanos = clocks.nowNanos();
             while (!status.isFinal()) {
                 lastSeenNanos = heartbeat(request, lastSeenNanos, worker);
                 if (isClosing) {
@@ -194,7 +207,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
                 if (current.isCancelled()) {
                     cancel(worker, "the request was withdrawn");
                 }
-            } else if (context.nowNanos() - lastSeenNanos < MISSING_REQUEST_TIMEOUT.toNanos()) {
+            } else if (clocks.nowNanos() - lastSeenNanos < MISSING_REQUEST_TIMEOUT.toNanos()) {
                 return lastSeenNanos;
             } else {
                 cancel(
@@ -205,7 +218,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
         } catch (RetryLaterException | OperatorNeededException e) {
             onMailboxFailure(e); // no timeout: the sender cannot renew its request either
         }
-        return context.nowNanos();
+        return clocks.nowNanos();
     }
 
     /** If the sender has died, {@link #heartbeat} interrupts the wait. */
@@ -216,7 +229,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
     }
 
     private boolean isFollower() {
-        return context.options().member.index() > 0;
+        return options.member.index() > 0;
     }
 
     private void cancel(Thread worker, String reason) {
@@ -227,14 +240,14 @@ public final class CutOverRequestReceiver implements AutoCloseable {
     }
 
     private void writeFinalStatus() throws InterruptedException {
-        long startNanos = context.nowNanos();
+        long startNanos = clocks.nowNanos();
         while (true) {
             try {
                 mailbox.writeStatus(status);
                 return;
             } catch (RetryLaterException | OperatorNeededException e) {
                 onMailboxFailure(e);
-                if (context.nowNanos() - startNanos > FINAL_STATUS_TIMEOUT.toNanos()) {
+                if (clocks.nowNanos() - startNanos > FINAL_STATUS_TIMEOUT.toNanos()) {
                     LOG.warn("Cannot report the result to the command that requested the cut-over: {}", e.getMessage());
                     return;
                 }
@@ -316,7 +329,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
     }
 
     private String processLabel() {
-        return context.options().member.isOnly() ? "Sync" : "Sync process " + context.options().member;
+        return options.member.isOnly() ? "Sync" : "Sync process " + options.member;
     }
 
     /** Synchronized because the comparison's threads report progress too. */

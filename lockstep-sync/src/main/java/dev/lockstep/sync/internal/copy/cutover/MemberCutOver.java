@@ -5,8 +5,8 @@ import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.cutover.CutOverDecision.Step;
 import dev.lockstep.sync.internal.copy.cutover.SourcePause.PrimaryPosition;
-import dev.lockstep.sync.internal.copy.lifecycle.RunningCopy;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.verify.VerifyResult;
 import java.time.Duration;
 import java.util.List;
@@ -27,8 +27,9 @@ final class MemberCutOver implements CutOverTask {
 
     private static final long POLL_MILLIS = 2;
 
-    private final RunningCopy copy;
-    private final CopyContext context;
+    private final ControlledCopy copy;
+    private final TargetAccess targetAccess;
+    private final Clocks clocks;
     /**
      * Compares this member's slots. {@code converge()} rechecks the changed keys until few are left, and {@code refresh()} keeps their
      * number small.
@@ -44,7 +45,7 @@ final class MemberCutOver implements CutOverTask {
     private final Supplier<@Nullable VerifyResult> latestResult;
 
     MemberCutOver(
-            RunningCopy copy,
+            ControlledCopy copy,
             TargetHandOver handOver,
             WriteStopMode stopMode,
             Proof proof,
@@ -52,7 +53,8 @@ final class MemberCutOver implements CutOverTask {
             CutOverRequestReceiver.Leader leader,
             Supplier<@Nullable VerifyResult> latestResult) {
         this.copy = copy;
-        this.context = copy.context();
+        this.targetAccess = copy.parts().targetAccess();
+        this.clocks = copy.parts().clocks();
         this.comparison = new CutOverComparison(copy, stopMode, proof, progress);
         this.progress = progress;
         this.handOver = handOver;
@@ -96,7 +98,7 @@ final class MemberCutOver implements CutOverTask {
     private @Nullable CutOver followInstructions() throws InterruptedException {
         long ackedSequence = 0;
         leader.acknowledge(new MemberInstruction.Ack(0, null));
-        long nextRefreshNanos = context.nowNanos();
+        long nextRefreshNanos = clocks.nowNanos();
         while (true) {
             MemberInstruction instruction = leader.latestInstruction();
             if (instruction.kind() == MemberInstruction.Kind.STOP) {
@@ -122,9 +124,9 @@ final class MemberCutOver implements CutOverTask {
                 ackedSequence = instruction.sequence();
                 leader.acknowledge(new MemberInstruction.Ack(ackedSequence, latestResult.get()));
             } else if ((ackedSequence == 0 || stopMode != WriteStopMode.PAUSE)
-                    && context.nowNanos() - nextRefreshNanos >= 0) {
+                    && clocks.nowNanos() - nextRefreshNanos >= 0) {
                 comparison.refresh();
-                nextRefreshNanos = context.nowNanos() + CutOverFollowers.REFRESH_INTERVAL.toNanos();
+                nextRefreshNanos = clocks.nowNanos() + CutOverFollowers.REFRESH_INTERVAL.toNanos();
             }
             Thread.sleep(POLL_MILLIS);
         }
@@ -162,14 +164,14 @@ final class MemberCutOver implements CutOverTask {
      */
     private boolean awaitCatchUp(MemberInstruction instruction, List<PrimaryPosition> positions)
             throws InterruptedException {
-        long startNanos = context.nowNanos();
+        long startNanos = clocks.nowNanos();
         while (leader.latestInstruction().sequence() == instruction.sequence()) {
             copy.throwIfFailed();
             Step next = CutOverDecision.whileApplying(
                     Step.APPLY_THE_REST,
                     comparison.describeBacklog(positions),
                     stopMode == WriteStopMode.PAUSE,
-                    Duration.ofNanos(context.nowNanos() - startNanos));
+                    Duration.ofNanos(clocks.nowNanos() - startNanos));
             if (next != Step.APPLY_THE_REST) {
                 return true;
             }
@@ -188,7 +190,7 @@ final class MemberCutOver implements CutOverTask {
         }
         // Abort if a managed service has pointed its address to a new primary.
         AddressMoveGuard.requireNotMoved(copy.source(), "source");
-        AddressMoveGuard.requireNotMoved(context.target(), "target");
+        AddressMoveGuard.requireNotMoved(targetAccess.servers(), "target");
         copy.stopCopier();
         copy.throwIfFailed();
         // Called only to throw if the copy had a failure, or has not caught up.

@@ -5,15 +5,18 @@ import dev.lockstep.format.internal.failure.DivergenceException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.state.Canaries;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.CutOverMark;
 import dev.lockstep.sync.internal.transfer.state.LeaseKeeper;
 import dev.lockstep.sync.internal.transfer.state.MetadataCleanup;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
+import dev.lockstep.sync.internal.transfer.state.TargetLease;
 import dev.lockstep.sync.internal.transfer.state.TargetStore;
 import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.time.Instant;
 import java.util.HashMap;
@@ -44,7 +47,10 @@ public final class TargetHandOver implements AutoCloseable {
     private static final int MAX_ATTEMPTS = 3;
 
     private final LeaseKeeper leaseKeeper;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final TargetLease lease;
+    private final CopyOptions options;
+    private final Clocks clocks;
     private final String sourceForMark;
     /** The cut-over mark, once it may have been written; otherwise null. */
     private @Nullable CutOverMark mark;
@@ -58,10 +64,19 @@ public final class TargetHandOver implements AutoCloseable {
     private boolean cleanUpPending;
 
     /** @param sourceForMark the source that the mark names */
-    public TargetHandOver(LeaseKeeper leaseKeeper, CopyContext context, String sourceForMark) {
+    public TargetHandOver(
+            LeaseKeeper leaseKeeper,
+            TargetAccess targetAccess,
+            TargetLease lease,
+            CopyOptions options,
+            Clocks clocks,
+            String sourceForMark) {
         this.sourceForMark = sourceForMark;
         this.leaseKeeper = leaseKeeper;
-        this.context = context;
+        this.targetAccess = targetAccess;
+        this.lease = lease;
+        this.options = options;
+        this.clocks = clocks;
     }
 
     @FunctionalInterface
@@ -81,7 +96,7 @@ public final class TargetHandOver implements AutoCloseable {
     /** Waits for the target's replicas, so that a failover from now on loses nothing. */
     void awaitReplicas() throws InterruptedException {
         try {
-            withRetries(1, primaries -> ReplicaWait.create(primaries, context).await());
+            withRetries(1, primaries -> ReplicaWait.create(primaries).await());
         } catch (RetryLaterException e) {
             throw new SyncException(
                     "The cut-over was aborted, because the target could still lose the latest writes in a failover: "
@@ -101,9 +116,9 @@ public final class TargetHandOver implements AutoCloseable {
         try {
             withRetries(MAX_ATTEMPTS, primaries -> {
                 // Fencing kills earlier connections, so that none of their delayed writes can still execute.
-                context.fence().fenceClosedWriters(primaries); // a late write would overwrite the application's
+                targetAccess.fence().fenceClosedWriters(primaries); // a late write would overwrite the application's
                 checkPause.run();
-                ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+                ReplicaWait replicaWait = ReplicaWait.create(primaries);
                 if (!recordsMayBeGone) {
                     sourceShards = checkRecords(shardNumbers, primaries);
                 } else if (!isStillEqual(proof)) { // the records, which would show a flush of the target, may be gone
@@ -112,11 +127,11 @@ public final class TargetHandOver implements AutoCloseable {
                 recordsMayBeGone = true;
                 // The next call also deletes the slot assignment of a shared copy. This process must be allowed to go
                 // on without it.
-                context.lease().membership().setOutlivesAssignment(true);
+                lease.membership().setOutlivesAssignment(true);
                 deleteRecords(primaries.recordsConnection());
                 // Fence the other processes too: one that considers the cut-over failed must not resume writing.
-                if (context.options().assignment != null) {
-                    context.fence().fenceFormerWriters(primaries);
+                if (options.assignment != null) {
+                    targetAccess.fence().fenceFormerWriters(primaries);
                 }
                 replicaWait.await();
             });
@@ -130,7 +145,7 @@ public final class TargetHandOver implements AutoCloseable {
     void requireNothingLost(List<Integer> shardNumbers) throws InterruptedException {
         try {
             withRetries(MAX_ATTEMPTS, primaries -> {
-                context.fence().fenceClosedWriters(primaries);
+                targetAccess.fence().fenceClosedWriters(primaries);
                 checkRecords(shardNumbers, primaries);
             });
         } catch (RetryLaterException e) {
@@ -145,12 +160,12 @@ public final class TargetHandOver implements AutoCloseable {
     private void deleteRecords(ServerConnection node) throws RetryLaterException, InterruptedException {
         RespCommand delete = RespCommand.of(
                 "DEL",
-                context.metadataKeys().recordsKey(),
-                context.metadataKeys().slotAssignmentKey());
+                options.selection.metadataKeys().recordsKey(),
+                options.selection.metadataKeys().slotAssignmentKey());
 
-        Instant now = Instant.ofEpochSecond(context.wallClockMillis().getAsLong() / 1_000);
-        CutOverMark writtenMark =
-                new CutOverMark(context.selection(), now, context.metadataKeys().name(), sourceForMark);
+        Instant now = Instant.ofEpochSecond(clocks.nowMillis() / 1_000);
+        CutOverMark writtenMark = new CutOverMark(
+                options.selection, now, options.selection.metadataKeys().name(), sourceForMark);
         mark = writtenMark;
         node.callInTransaction(writtenMark.writeCommand(sourceShards), delete);
     }
@@ -185,7 +200,7 @@ public final class TargetHandOver implements AutoCloseable {
     private SyncException removalFailed(RetryLaterException cause) {
         return new SyncException(
                 "The target has all data, but the metadata keys "
-                        + context.metadataKeys().prefix()
+                        + options.selection.metadataKeys().prefix()
                         + "* could not be deleted: " + cause.getMessage()
                         + ". The source accepts writes again; restart sync",
                 cause);
@@ -218,8 +233,10 @@ public final class TargetHandOver implements AutoCloseable {
     private void unlinkMetadataKeys() throws RetryLaterException, InterruptedException {
         cleanUpPending = false;
         withRetries(MAX_ATTEMPTS, primaries -> {
-            primaries.recordsConnection().call("UNLINK", context.metadataKeys().suspectKeysKey());
-            MetadataCleanup.run(primaries, context, leaseKeeper);
+            primaries
+                    .recordsConnection()
+                    .call("UNLINK", options.selection.metadataKeys().suspectKeysKey());
+            MetadataCleanup.run(primaries, targetAccess, lease, options, leaseKeeper);
         });
     }
 
@@ -247,7 +264,7 @@ public final class TargetHandOver implements AutoCloseable {
                 disconnect();
             }
         }
-        primaries = context.connect();
+        primaries = targetAccess.connect();
         connections = primaries;
         return primaries;
     }
@@ -303,7 +320,7 @@ public final class TargetHandOver implements AutoCloseable {
         LOG.warn(
                 "Cannot delete the sync metadata keys {}* from the target: {}. These keys are no longer used;"
                         + " delete them manually",
-                context.metadataKeys().prefix(),
+                options.selection.metadataKeys().prefix(),
                 cause);
     }
 

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.copy.cutover;
 
 import dev.lockstep.format.internal.key.KeyText;
 import dev.lockstep.sync.internal.transfer.proof.KeyChangeNotifier;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -36,7 +36,8 @@ final class WriterStopWaiter {
     /** Samples the source's write counters, and derives the required quiet period from the gaps between writes. */
     private final SourceWriteMonitor writeMonitor;
 
-    private final CopyContext context;
+    private final Clocks clocks;
+    private final KeyChangeNotifier changedKeys;
     private final Consumer<String> progress;
     private final Runnable stopPrompt;
     private final long startNanos;
@@ -46,12 +47,17 @@ final class WriterStopWaiter {
 
     /** @param writeMonitor must have just been started */
     WriterStopWaiter(
-            SourceWriteMonitor writeMonitor, CopyContext context, Consumer<String> progress, Runnable stopPrompt) {
+            SourceWriteMonitor writeMonitor,
+            Clocks clocks,
+            KeyChangeNotifier changedKeys,
+            Consumer<String> progress,
+            Runnable stopPrompt) {
         this.writeMonitor = writeMonitor;
-        this.context = context;
+        this.clocks = clocks;
+        this.changedKeys = changedKeys;
         this.progress = progress;
         this.stopPrompt = stopPrompt;
-        this.startNanos = context.nowNanos();
+        this.startNanos = clocks.nowNanos();
         this.lastReportNanos = startNanos;
     }
 
@@ -65,12 +71,12 @@ final class WriterStopWaiter {
     SourceWriteMonitor.@Nullable Activity awaitQuiet(@Nullable String warning, boolean withHeadStart, PeriodicTask task)
             throws InterruptedException {
         RecentKeys recentKeys = new RecentKeys();
-        context.changedKeys().addListener(recentKeys);
+        changedKeys.addListener(recentKeys);
         try {
-            long nextTaskNanos = context.nowNanos();
+            long nextTaskNanos = clocks.nowNanos();
             while (true) {
                 if (!hasPrompted
-                        && context.nowNanos() - startNanos >= QuietPeriodTracker.MIN_OBSERVATION_TIME.toNanos()) {
+                        && clocks.nowNanos() - startNanos >= QuietPeriodTracker.MIN_OBSERVATION_TIME.toNanos()) {
                     promptOperator(warning, recentKeys);
                 }
                 SourceWriteMonitor.Activity activity = writeMonitor.activity();
@@ -79,19 +85,19 @@ final class WriterStopWaiter {
                         && activity.quiet().remaining().compareTo(withHeadStart ? HEAD_START : Duration.ZERO) <= 0) {
                     return activity;
                 }
-                if (hasPrompted && context.nowNanos() - lastReportNanos >= REPORT_INTERVAL_NANOS) {
+                if (hasPrompted && clocks.nowNanos() - lastReportNanos >= REPORT_INTERVAL_NANOS) {
                     reportActivity(recentKeys);
                 }
-                if (context.nowNanos() - nextTaskNanos >= 0) {
+                if (clocks.nowNanos() - nextTaskNanos >= 0) {
                     if (!task.run()) {
                         return null;
                     }
-                    nextTaskNanos = context.nowNanos() + TASK_INTERVAL_NANOS;
+                    nextTaskNanos = clocks.nowNanos() + TASK_INTERVAL_NANOS;
                 }
                 Thread.sleep(POLL_MILLIS);
             }
         } finally {
-            context.changedKeys().removeListener(recentKeys);
+            changedKeys.removeListener(recentKeys);
         }
     }
 
@@ -107,8 +113,8 @@ final class WriterStopWaiter {
     private void reportActivity(RecentKeys recentKeys) throws InterruptedException {
         SourceWriteMonitor.Activity activity = writeMonitor.activity();
         QuietPeriodTracker.State quiet = activity.quiet();
-        Duration sinceLastReport = Duration.ofNanos(context.nowNanos() - lastReportNanos);
-        lastReportNanos = context.nowNanos();
+        Duration sinceLastReport = Duration.ofNanos(clocks.nowNanos() - lastReportNanos);
+        lastReportNanos = clocks.nowNanos();
         if (activity.error() != null) {
             progress.accept(
                     "Cannot check whether clients still write to the source: " + activity.error() + ". Retrying ...");
@@ -134,7 +140,7 @@ final class WriterStopWaiter {
                 return false;
             }
             long remainingNanos = activity.quiet().required().toNanos()
-                    - (context.nowNanos() - activity.quiet().lastWriteNanos());
+                    - (clocks.nowNanos() - activity.quiet().lastWriteNanos());
             if (activity.quiet().remaining().compareTo(Duration.ZERO) <= 0) {
                 return true;
             }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.copy.keywise;
 
+import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.copy.keywise.DirtyKeyQueue.DirtyKey;
@@ -7,7 +8,7 @@ import dev.lockstep.sync.internal.copy.keywise.KeyCopier.LargeKeyMode;
 import dev.lockstep.sync.internal.copy.keywise.KeyCopier.Outcome;
 import dev.lockstep.sync.internal.copy.keywise.KeyCopier.ReadCost;
 import dev.lockstep.sync.internal.copy.keywise.SourcePrimaries.Primary;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -27,7 +28,8 @@ final class DirtyKeyCopier {
     private final SourcePrimaries source;
     private final KeyCopier copier;
     private final KeywiseCopier.SharedState shared;
-    private final CopyContext context;
+    private final KeySelection selection;
+    private final Clocks clocks;
     private final DirtyKeyQueue dirtyKeys;
     private final Set<Integer> databases;
 
@@ -41,7 +43,8 @@ final class DirtyKeyCopier {
         this.source = source;
         this.copier = copier;
         this.shared = shared;
-        this.context = shared.context();
+        this.selection = shared.parts().selection();
+        this.clocks = shared.parts().clocks();
         this.dirtyKeys = dirtyKeys;
         this.databases = databases;
     }
@@ -88,7 +91,7 @@ final class DirtyKeyCopier {
             int reportedDatabase = entry.key().database();
             for (int database : reportedDatabase == DirtyKeyQueue.ANY_DATABASE ? databases : Set.of(reportedDatabase)) {
                 DatabaseKey key = new DatabaseKey(database, entry.key().name());
-                if (context.selection().withoutMapping().selectsUserKey(key)) {
+                if (selection.withoutMapping().selectsUserKey(key)) {
                     keys.merge(key, entry.withKey(key), DirtyKey::merge);
                 }
             }
@@ -108,7 +111,7 @@ final class DirtyKeyCopier {
 
     /** Returns a test, for one batch, of whether the budget allows reading a large key of the given size in bytes now. */
     BiPredicate<DatabaseKey, Long> largeKeyAllowance() {
-        DumpBudget.Allowance allowance = shared.dumpBudget().allowance(context.nowNanos());
+        DumpBudget.Allowance allowance = shared.dumpBudget().allowance(clocks.nowNanos());
         return (key, bytes) -> {
             Primary owner = source.ownerOf(key);
             return owner != null && allowance.admits(owner.shard(), bytes);
@@ -126,7 +129,7 @@ final class DirtyKeyCopier {
         Map<String, Long> cooldownEndByShard = new HashMap<>();
         source.primaries()
                 .forEach(primary -> cooldownEndByShard.put(
-                        primary.shard(), shared.dumpBudget().cooldownEndNanos(primary.shard(), context.nowNanos())));
+                        primary.shard(), shared.dumpBudget().cooldownEndNanos(primary.shard(), clocks.nowNanos())));
         Outcome outcome = copyAndCharge(sortedByDatabase(keys), /* areDirty= */ true);
         // Requeue as confirmed changes, to force a full read: the cheap summary check could miss the change.
         outcome.unread()
@@ -140,7 +143,7 @@ final class DirtyKeyCopier {
                     ? cooldownEndByShard.getOrDefault(cost.shard(), dirtySinceNanos) - dirtySinceNanos
                     : 0;
             String warning = shared.hotKeys()
-                    .onLargeKeyRead(cost.key(), cost.nanos(), waitedNanos, context.nowNanos() - dirtySinceNanos);
+                    .onLargeKeyRead(cost.key(), cost.nanos(), waitedNanos, clocks.nowNanos() - dirtySinceNanos);
             if (warning != null) {
                 shared.progress().warnHotKey(warning);
             }
@@ -153,7 +156,7 @@ final class DirtyKeyCopier {
      * @param areDirty true if the keys come from the queue, false if from a scan
      */
     Outcome copyAndCharge(List<DatabaseKey> keys, boolean areDirty) throws RetryLaterException, InterruptedException {
-        long startNanos = context.nowNanos();
+        long startNanos = clocks.nowNanos();
         Outcome outcome = copier.copy(keys, areDirty, LargeKeyMode.MEASURE);
         outcome.costs().forEach(cost -> shared.dumpBudget().charge(cost.shard(), cost.nanos(), startNanos));
         return outcome;

@@ -2,13 +2,13 @@ package dev.lockstep.sync.internal.copy.keywise;
 
 import static dev.lockstep.format.internal.command.Resp.ascii;
 
+import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.transfer.apply.FunctionLibraries;
 import dev.lockstep.sync.internal.transfer.apply.SharedLibraries;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.ErrorCode;
@@ -18,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +30,8 @@ final class FunctionLibraryCopier {
     private static final RespCommand LIST = RespCommand.of("FUNCTION", "LIST", "WITHCODE");
 
     private final List<WorkerPartition> partitions;
-    private final CopyContext context;
+    private final KeySelection selection;
+    private final Consumer<String> warnings;
 
     /** One worker at a time changes the target's libraries. */
     private final ReentrantLock lock = new ReentrantLock();
@@ -37,15 +39,16 @@ final class FunctionLibraryCopier {
     /** What each worker has last seen at its primaries. Guarded by the lock. */
     private final IdentityHashMap<WorkerPartition, Map<String, byte[]>> librariesByWorker = new IdentityHashMap<>();
 
-    FunctionLibraryCopier(List<WorkerPartition> partitions, CopyContext context) {
+    FunctionLibraryCopier(List<WorkerPartition> partitions, KeySelection selection, Consumer<String> warnings) {
         this.partitions = partitions;
-        this.context = context;
+        this.selection = selection;
+        this.warnings = warnings;
     }
 
     /** Reads the libraries at one worker's primaries. Once every worker has done so, writes the union of their libraries to the target. */
     void copy(WorkerPartition partition, SourcePrimaries source, TargetNodes target)
             throws RetryLaterException, InterruptedException {
-        if (!context.selection().hasSourceSlot(0)) {
+        if (!selection.hasSourceSlot(0)) {
             return; // if several processes share the copy, the one with slot 0 copies libraries
         }
         Map<String, byte[]> libraries = read(source);
@@ -74,10 +77,9 @@ final class FunctionLibraryCopier {
                     throw new RetryLaterException(Message.of("sync.source.functions-rejected", failure.text()));
                 }
                 if (failure.is(ErrorCode.NOPERM)) {
-                    context.warnings()
-                            .accept(
-                                    "Function libraries are not copied, because the source user has no permission to list"
-                                            + " them. If the source has any, grant +function|list");
+                    warnings.accept(
+                            "Function libraries are not copied, because the source user has no permission to list"
+                                    + " them. If the source has any, grant +function|list");
                 }
                 return null;
             }

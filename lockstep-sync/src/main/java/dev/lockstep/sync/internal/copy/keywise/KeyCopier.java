@@ -7,11 +7,13 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.copy.keywise.ValueReader.Value;
 import dev.lockstep.sync.internal.transfer.apply.ValueProgress;
 import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
+import dev.lockstep.sync.internal.transfer.proof.KeyChangeNotifier;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.source.DumpCost;
 import dev.lockstep.sync.internal.transfer.source.ValueSizeLimit;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import dev.lockstep.sync.internal.transfer.target.LargeKeyFailures;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -78,7 +80,8 @@ final class KeyCopier {
 
     private final ValueReader reader;
     private final ValueWriter writer;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final KeyChangeNotifier changedKeys;
     private final KeywiseCopier.SharedState shared;
     /** A digest of each value written to the target, by which unchanged values are recognized. */
     private final WrittenValueDigests digests;
@@ -99,12 +102,13 @@ final class KeyCopier {
             BatchPacer pacer) {
         this.reader = reader;
         this.writer = writer;
-        this.context = shared.context();
+        this.targetAccess = shared.parts().targetAccess();
+        this.changedKeys = shared.parts().changedKeys();
         this.shared = shared;
-        this.digests = new WrittenValueDigests(partition.fractionOf(shared.heapBytes() / 8), context.newHash());
+        this.digests = new WrittenValueDigests(partition.fractionOf(shared.heapBytes() / 8), KeyHashes.newHasher());
         this.silentKeys = silentKeys;
         this.pacer = pacer;
-        this.largeKeyFailures = context.largeKeyFailures();
+        this.largeKeyFailures = targetAccess.largeKeyFailures();
     }
 
     /**
@@ -262,9 +266,9 @@ final class KeyCopier {
 
     /** Notifies listeners, such as a running comparison of source and target, that they must check this key again. */
     private void notifyKeyChanged(DatabaseKey key) {
-        if (context.changedKeys().hasListeners()) {
-            DatabaseKey targetKey = context.selection().toTargetKey(key);
-            context.changedKeys().onKeyChanged(targetKey.database(), targetKey.bytes());
+        if (changedKeys.hasListeners()) {
+            DatabaseKey targetKey = targetAccess.selection().toTargetKey(key);
+            changedKeys.onKeyChanged(targetKey.database(), targetKey.bytes());
         }
     }
 
@@ -289,7 +293,7 @@ final class KeyCopier {
             if (differs && belongsInTarget(value)) {
                 originals.add(value);
                 toWrite.add(new ValueWriter.Value(
-                        context.selection().toTargetKey(value.key()), value.payload(), value.expireAtMillis()));
+                        targetAccess.selection().toTargetKey(value.key()), value.payload(), value.expireAtMillis()));
             }
             // Notify even for a dirty key with an unchanged value: it may have been changed and changed back, and a
             // running comparison of source and target may have seen the state in between.
@@ -362,16 +366,16 @@ final class KeyCopier {
 
     /** @throws OperatorNeededException if the key exists, and the target lacks its database */
     private boolean belongsInTarget(Value value) {
-        if (!context.selection().selectsSourceKey(value.key())) {
+        if (!targetAccess.selection().selectsSourceKey(value.key())) {
             return false;
         }
-        DatabaseKey targetKey = context.selection().toTargetKey(value.key());
-        if (targetKey.database() >= context.databaseCount() && value.payload() != null) {
+        DatabaseKey targetKey = targetAccess.selection().toTargetKey(value.key());
+        if (targetKey.database() >= targetAccess.databaseCount() && value.payload() != null) {
             throw new OperatorNeededException("Cannot copy the " + targetKey
                     + ": the target has only "
-                    + (context.databaseCount() == 1 ? "database 0" : context.databaseCount() + " databases")
+                    + (targetAccess.databaseCount() == 1 ? "database 0" : targetAccess.databaseCount() + " databases")
                     + ". Select databases with --databases, or use another target");
         }
-        return targetKey.database() < context.databaseCount();
+        return targetKey.database() < targetAccess.databaseCount();
     }
 }

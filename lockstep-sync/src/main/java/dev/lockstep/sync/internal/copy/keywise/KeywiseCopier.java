@@ -5,13 +5,13 @@ import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.copier.CopyEvents;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.CopyThread;
 import dev.lockstep.sync.internal.copy.copier.ShardProgress;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.transfer.source.ChangeDetection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.sync.internal.transfer.target.Throttle;
 import dev.lockstep.topology.Message;
@@ -61,7 +61,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     record SharedState(
             ServerAccess source,
             AbandonmentWatcher abandonment,
-            CopyContext context,
+            CopyParts parts,
             Throttle throttle,
             long heapBytes,
             KeywiseProgress progress,
@@ -90,20 +90,20 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     public KeywiseCopier(
             ServerAccess source,
             AbandonmentWatcher abandonment,
-            CopyContext context,
+            CopyParts parts,
             CopyEvents events,
             Consumer<ChangeDetection> onDetectionChange) {
         super("lockstep-copy-keywise", "The source");
         long heapBytes = Runtime.getRuntime().maxMemory();
         List<WorkerPartition> partitions = WorkerPartition.createAll(
-                context.selection(), source.isSharded() ? source.shards() : List.of(), heapBytes, context::nowNanos);
+                parts.selection(), source.isSharded() ? source.shards() : List.of(), heapBytes, parts::nowNanos);
         this.shared = new SharedState(
                 source,
                 abandonment,
-                context,
-                context.options().newThrottle(context::nowNanos),
+                parts,
+                parts.options().newThrottle(parts::nowNanos),
                 heapBytes,
-                new KeywiseProgress(source, context.selection(), partitions, context::nowNanos, events),
+                new KeywiseProgress(source, parts.selection(), partitions, parts::nowNanos, events),
                 new DumpBudget(),
                 new HotKeyDetector(),
                 partitions,
@@ -152,7 +152,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
      */
     @Override
     public synchronized BooleanSupplier inSyncCondition(Duration timeout) {
-        long nowNanos = shared.context().nowNanos();
+        long nowNanos = shared.parts().nowNanos();
         if (timeout.compareTo(POLLING_THRESHOLD) >= 0) {
             waiters.removeIf(candidate ->
                     candidate.hasTimedOut(nowNanos) && candidate.request().isDone());
@@ -197,8 +197,8 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     private void connectAndCopy() throws RetryLaterException, InterruptedException {
         List<KeywiseWorker> workers = new ArrayList<>();
         try (SourcePrimaries source = new SourcePrimaries(
-                        shared.source(), shared.context().selection().slots());
-                TargetNodes target = shared.context().connect()) {
+                        shared.source(), shared.parts().selection().slots());
+                TargetNodes target = shared.parts().targetAccess().connect()) {
             source.connect();
             ChangeDetection detection = ChangeDetection.probe(shared.source(), source.addresses());
             if (detection.kind() != announcedKind) {
@@ -206,7 +206,7 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                 onDetectionChange.accept(detection);
             }
             // With --existing wipe, the target is emptied only now, just before the first write.
-            shared.context().pendingWipe().runIfPending(target);
+            shared.parts().pendingWipe().runIfPending(target);
             WorkerGroup group = new WorkerGroup(shared, target);
             try {
                 for (WorkerPartition partition : shared.partitions()) {
@@ -223,7 +223,9 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
                                             partition,
                                             workers.isEmpty()
                                                     ? target
-                                                    : shared.context().connect(),
+                                                    : shared.parts()
+                                                            .targetAccess()
+                                                            .connect(),
                                             detection));
                 }
                 source.checkConnections();
@@ -284,12 +286,12 @@ public final class KeywiseCopier extends CopyThread implements SourceCopier {
     /** Returns the number of the progress record in the target. This process keeps the phase of all its shards in one record. */
     @Override
     public int shardNumberOf(String shard) {
-        return KeywiseRecords.copyRecordNumberOf(shared.context().options().member);
+        return KeywiseRecords.copyRecordNumberOf(shared.parts().options().member);
     }
 
     @Override
     public void close() {
-        stopAll(List.of(this), shared.context().timeout());
+        stopAll(List.of(this), shared.parts().targetAccess().timeout());
     }
 
     @Override

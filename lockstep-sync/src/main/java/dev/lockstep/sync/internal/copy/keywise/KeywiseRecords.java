@@ -3,8 +3,10 @@ package dev.lockstep.sync.internal.copy.keywise;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.Member;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.Reply;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.state.RandomIds;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
 import dev.lockstep.sync.internal.transfer.state.SourceProcess;
@@ -35,7 +37,8 @@ final class KeywiseRecords {
 
     private static final String NO_REPLICATION_ID = "0".repeat(39) + "k";
 
-    private final CopyContext context;
+    private final CopyOptions options;
+    private final Clocks clocks;
     private final Deployment source;
     private final Member member;
     private final ShardRecord copyRecord;
@@ -43,10 +46,11 @@ final class KeywiseRecords {
     /** The server process of each shard's primary. Filled before the workers start. */
     private final Map<Integer, SourceProcess> processByRecordNumber = new TreeMap<>();
 
-    KeywiseRecords(CopyContext context, Deployment source) {
-        this.context = context;
+    KeywiseRecords(CopyOptions options, Clocks clocks, Deployment source) {
+        this.options = options;
+        this.clocks = clocks;
         this.source = source;
-        this.member = context.options().member;
+        this.member = options.member;
         this.copyRecord = newRecord(copyRecordNumber(), ShardRecord.Phase.COPY, NO_REPLICATION_ID);
     }
 
@@ -68,7 +72,7 @@ final class KeywiseRecords {
         // The offsets are 0 and the slot list is empty, because nothing is resumed from these records.
         return new ShardRecord(
                 shardNumber,
-                context.newCopyId(),
+                RandomIds.next(),
                 phase,
                 replicationId,
                 0,
@@ -102,7 +106,7 @@ final class KeywiseRecords {
         store.watchCanaries(copyRecord).write();
         store.write(copyRecord);
         store.markRunning();
-        ReplicaWait.create(target, context).await();
+        ReplicaWait.create(target).await();
     }
 
     /** Call this when every worker has finished a full scan, and before reporting that the copy is live. */
@@ -110,6 +114,6 @@ final class KeywiseRecords {
         TargetStore store = new TargetStore(target);
         store.watchCanaries(copyRecord);
         store.write(copyRecord.withPhase(ShardRecord.Phase.LIVE));
-        new SourceLossGuard(context, store, copyRecordNumber()).arm(source, processByRecordNumber);
+        new SourceLossGuard(options, clocks, store, copyRecordNumber()).arm(source, processByRecordNumber);
     }
 }

@@ -2,10 +2,11 @@ package dev.lockstep.sync.internal.copy.keywise;
 
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
 import dev.lockstep.sync.internal.transfer.source.ChangeDetection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
+import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.util.List;
 import java.util.Optional;
@@ -44,7 +45,7 @@ final class KeywiseWorker implements AutoCloseable {
     private static final long AUDIT_STEP_NANOS = SECOND_NANOS / 10;
 
     private final KeywiseCopier.SharedState shared;
-    private final CopyContext context;
+    private final CopyParts parts;
     private final SourcePrimaries source;
     private final TargetNodes target;
     private final DirtyKeyQueue dirtyKeys;
@@ -102,7 +103,7 @@ final class KeywiseWorker implements AutoCloseable {
             ChangeDetection detection,
             Set<CompletableFuture<Void>> requests) {
         this.shared = shared;
-        this.context = shared.context();
+        this.parts = shared.parts();
         this.source = source;
         this.target = target;
         this.group = group;
@@ -111,13 +112,13 @@ final class KeywiseWorker implements AutoCloseable {
         this.progress = shared.progress().forWorker(partition);
         this.pacer = new BatchPacer(
                 shared.throttle(),
-                context.options().keysPerSecond > 0 || context.options().bytesPerSecond > 0,
+                parts.options().keysPerSecond > 0 || parts.options().bytesPerSecond > 0,
                 source.maxRtt().max(target.roundTripTime()));
         this.reader = new ValueReader(source);
         SilentlyChangingKeys silentKeys =
-                new SilentlyChangingKeys(partition.fractionOf(shared.heapBytes() / 32), context.newHash());
+                new SilentlyChangingKeys(partition.fractionOf(shared.heapBytes() / 32), KeyHashes.newHasher());
 
-        this.writer = new ValueWriter(target, context);
+        this.writer = new ValueWriter(target, parts.targetAccess(), parts.options(), parts.warnings());
         this.copier = new KeyCopier(reader, writer, shared, partition, silentKeys, pacer);
         this.dirtyKeyCopier = new DirtyKeyCopier(source, copier, shared, dirtyKeys, databases);
 
@@ -140,10 +141,10 @@ final class KeywiseWorker implements AutoCloseable {
         distrustFeedsIfMissedChange();
         changeTracker.repairFeeds();
         pollSource();
-        lastRoundStartNanos = context.nowNanos();
+        lastRoundStartNanos = parts.nowNanos();
         publishProgress();
         while (!Thread.interrupted()) {
-            check.run(context.nowNanos());
+            check.run(parts.nowNanos());
             distrustFeedsIfMissedChange();
             runIteration();
         }
@@ -166,8 +167,8 @@ final class KeywiseWorker implements AutoCloseable {
     }
 
     private void runIteration() throws RetryLaterException, InterruptedException {
-        long startNanos = context.nowNanos();
-        context.lease().throwIfLost();
+        long startNanos = parts.nowNanos();
+        parts.lease().throwIfLost();
         target.throwIfFailed();
         source.checkConnections();
 
@@ -181,7 +182,7 @@ final class KeywiseWorker implements AutoCloseable {
         changeTracker.repairFeeds();
         // Queue the keys that the final comparison of source and target wants copied again, and force a write even if
         // they look unchanged.
-        for (DatabaseKey key : context.repairRequests().take(partition.selection()::hasSourceSlot, pacer.batchSize())) {
+        for (DatabaseKey key : parts.repairRequests().take(partition.selection()::hasSourceSlot, pacer.batchSize())) {
             copier.forceExpiryRewrite(key);
             dirtyKeys.add(key);
         }
@@ -209,9 +210,9 @@ final class KeywiseWorker implements AutoCloseable {
                             : dirtyKeyCopier.copyAndCharge(dueLargeKeys, /* areDirty= */ false));
         }
         // The round gets as much time as this iteration has taken so far.
-        long deadlineNanos = context.nowNanos() + (context.nowNanos() - startNanos);
+        long deadlineNanos = parts.nowNanos() + (parts.nowNanos() - startNanos);
         boolean roundCanContinue = advanceRound(urgent);
-        while (roundCanContinue && round != null && context.nowNanos() - deadlineNanos < 0) {
+        while (roundCanContinue && round != null && parts.nowNanos() - deadlineNanos < 0) {
             roundCanContinue = advanceRound(urgent);
         }
         publishProgress();
@@ -260,7 +261,7 @@ final class KeywiseWorker implements AutoCloseable {
      * @return whether the next batch should follow at once
      */
     private boolean advanceRound(boolean urgent) throws RetryLaterException, InterruptedException {
-        long nowNanos = context.nowNanos();
+        long nowNanos = parts.nowNanos();
         if (round != null && !roundWasRequested && rounds.hasOpenRequest()) {
             round = null; // only a round that begins after a request fulfils it
         }
@@ -269,7 +270,7 @@ final class KeywiseWorker implements AutoCloseable {
                 && rounds.isDue(
                         nowNanos,
                         changeTracker.areFeedsTrusted()
-                                ? context.options().checkInterval.toNanos()
+                                ? parts.options().checkInterval.toNanos()
                                 : SECOND_NANOS)) {
             beginRound();
         }
@@ -326,7 +327,7 @@ final class KeywiseWorker implements AutoCloseable {
         }
         roundWasRequested = rounds.hasOpenRequest();
         roundAuditsFeeds = changeTracker.canAuditFeeds();
-        roundStartNanos = context.nowNanos();
+        roundStartNanos = parts.nowNanos();
         rounds.onRoundStart();
         group.functions().copy(partition, source, target);
         boolean followsGapOrFlush = !rounds.hasCompleted(rounds.firstAfterGapOrFlush());
@@ -363,7 +364,7 @@ final class KeywiseWorker implements AutoCloseable {
         round = null;
         lastRoundStartNanos = roundStartNanos;
         boolean hadCompleted = rounds.hasCompleted(rounds.firstAfterGapOrFlush());
-        rounds.onRoundEnd(visitedAllKeys, context.nowNanos());
+        rounds.onRoundEnd(visitedAllKeys, parts.nowNanos());
         sequenceAtRoundEnd = hadCompleted ? sequenceAtRoundEnd : dirtyKeys.latestSequence();
         if (visitedAllKeys && roundAuditsFeeds && changeTracker.canAuditFeeds()) {
             changeTracker.trustFeeds();

@@ -2,11 +2,11 @@ package dev.lockstep.sync.internal.copy.keywise;
 
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.SlotSets;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
 import dev.lockstep.sync.internal.copy.copier.LossDetector;
 import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyMetadata;
 import dev.lockstep.sync.internal.transfer.state.EvictionDetector;
 import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
@@ -64,8 +64,12 @@ final class WorkerGroup {
     WorkerGroup(KeywiseCopier.SharedState shared, TargetNodes target) {
         this.shared = shared;
         this.target = target;
-        this.records = new KeywiseRecords(shared.context(), shared.source().deployment());
-        this.functions = new FunctionLibraryCopier(shared.partitions(), shared.context());
+        this.records = new KeywiseRecords(
+                shared.parts().options(),
+                shared.parts().clocks(),
+                shared.source().deployment());
+        this.functions = new FunctionLibraryCopier(
+                shared.partitions(), shared.parts().selection(), shared.parts().warnings());
         this.workersInFirstRound = new AtomicInteger(size());
         this.store = new TargetStore(target);
         this.metadata = new CopyMetadata(store, records.copyRecordNumber());
@@ -78,22 +82,24 @@ final class WorkerGroup {
 
     /** Checks that the source has not lost writes, and writes the copy's records. Must precede the session's first write. */
     void prepare(SourcePrimaries source) throws RetryLaterException, InterruptedException {
-        CopyContext context = shared.context();
+        CopyParts parts = shared.parts();
         // A copy would be in vain while the target is evicting keys.
         evictions.requireEvictionStopped();
-        SourceLossGuard guard = new SourceLossGuard(context, store, records.copyRecordNumber());
+        SourceLossGuard guard = new SourceLossGuard(parts.options(), parts.clocks(), store, records.copyRecordNumber());
         wasLiveBefore = !guard.primariesWhenLive().isEmpty();
-        new ForeignWrites(target, context).check(guard);
+        new ForeignWrites(target, parts.lease(), parts.options()).check(guard);
         for (SourcePrimaries.Primary primary : source.primaries()) {
             try (ServerConnection node = shared.source().probe(primary.address())) {
-                new LossDetector(context, target, guard).check(node, source.slotsOf(primary));
+                new LossDetector(parts.targetAccess(), parts.options(), parts.clocks(), target, guard)
+                        .check(node, source.slotsOf(primary));
             }
         }
         evictions.recordBaseline();
         records.writeInitial(source, target, store);
         // Delete the partly built large values of an earlier session.
-        new ValueWriter(target, context).removeLeftovers(context.selection()::hasSourceSlot);
-        wasTargetEmpty = new TargetSweep(target, SlotSets.all(), context.selection()).isKnownEmpty();
+        new ValueWriter(target, parts.targetAccess(), parts.options(), parts.warnings())
+                .removeLeftovers(parts.selection()::hasSourceSlot);
+        wasTargetEmpty = new TargetSweep(target, SlotSets.all(), parts.selection()).isKnownEmpty();
     }
 
     /** Whether the target is known to have had none of the copied keys when the session began. */
@@ -155,9 +161,9 @@ final class WorkerGroup {
 
     /** Records that the target has every write before this time, in the slots of the worker that has this queue. */
     void onWorkerSynced(DirtyKeyQueue worker, long syncedNanos) {
-        CopyContext context = shared.context();
-        long nowMillis = context.wallClockMillis().getAsLong();
-        syncedMillisByWorker.put(worker, nowMillis - TimeUnit.NANOSECONDS.toMillis(context.nowNanos() - syncedNanos));
+        CopyParts parts = shared.parts();
+        long nowMillis = parts.clocks().nowMillis();
+        syncedMillisByWorker.put(worker, nowMillis - TimeUnit.NANOSECONDS.toMillis(parts.nowNanos() - syncedNanos));
     }
 
     private void stop() {

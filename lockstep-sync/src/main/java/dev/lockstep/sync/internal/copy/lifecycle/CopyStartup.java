@@ -5,6 +5,7 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.copier.CopyEvents;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.preflight.CopyMethod;
 import dev.lockstep.sync.internal.copy.preflight.InspectedDeployment;
 import dev.lockstep.sync.internal.copy.preflight.OverwriteCheck;
@@ -13,7 +14,6 @@ import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.server.WriteBlock;
 import dev.lockstep.sync.internal.transfer.source.PsyncSupport;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.CopyRecord;
 import dev.lockstep.sync.internal.transfer.state.LeaseKeeper;
@@ -43,13 +43,13 @@ final class CopyStartup {
      * @param storedRecord the progress stored in the target, from which the copy resumes
      * @param copyMethod whether to copy by PSYNC or key by key
      */
-    record Result(CopyContext context, LeaseKeeper leaseKeeper, CopyRecord storedRecord, CopyMethod copyMethod) {}
+    record Result(CopyParts parts, LeaseKeeper leaseKeeper, CopyRecord storedRecord, CopyMethod copyMethod) {}
 
     private final ServerAccess source;
     private final ServerAccess target;
     private final CopyOptions options;
     private final CopyEvents events;
-    private final Function<CopyOptions, CopyContext> contextFactory;
+    private final Function<CopyOptions, CopyParts> partsFactory;
     private final PreflightRun preflight;
     private final PsyncSupport psyncSupport;
     private final InspectedDeployment inspectedSource;
@@ -61,13 +61,13 @@ final class CopyStartup {
             ServerAccess target,
             CopyOptions options,
             CopyEvents events,
-            Function<CopyOptions, CopyContext> contextFactory)
+            Function<CopyOptions, CopyParts> partsFactory)
             throws InterruptedException {
         this.source = source;
         this.target = target;
         this.options = options;
         this.events = events;
-        this.contextFactory = contextFactory;
+        this.partsFactory = partsFactory;
         this.preflight = new PreflightRun(source, target, options);
         this.psyncSupport = preflight.awaitPsyncSupport();
         preflight.requireCopyPossible(psyncSupport);
@@ -83,18 +83,16 @@ final class CopyStartup {
             if (isTargetClosed) {
                 reopenTarget();
             }
-            CopyContext context = contextFactory.apply(
+            CopyParts parts = partsFactory.apply(
                     options.member.isOnly() ? options : options.withAssignment(getOrCreateAssignment()));
-            LeaseKeeper leaseKeeper = LeaseKeeper.start(context);
+            LeaseKeeper leaseKeeper = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options());
             boolean succeeded = false;
             try {
-                CopyRecord storedRecord = options.member.isOnly()
-                        ? startAlone(context, leaseKeeper)
-                        : startAsMember(context, leaseKeeper);
-                context.lease().pin().activate();
+                CopyRecord storedRecord =
+                        options.member.isOnly() ? startAlone(parts, leaseKeeper) : startAsMember(parts, leaseKeeper);
+                parts.lease().pin().activate();
                 succeeded = true;
-                return new Result(
-                        context, leaseKeeper, storedRecord, preflight.chooseMethod(psyncSupport, storedRecord));
+                return new Result(parts, leaseKeeper, storedRecord, preflight.chooseMethod(psyncSupport, storedRecord));
             } finally {
                 if (!succeeded) {
                     leaseKeeper.close();
@@ -111,14 +109,14 @@ final class CopyStartup {
      * @throws SyncException if it is, and the copy may not overwrite it
      */
     private boolean checkClosedTarget() throws InterruptedException {
-        CopyContext context = contextFactory.apply(options.with(next -> next.member = Member.ONLY));
+        CopyParts parts = partsFactory.apply(options.with(next -> next.member = Member.ONLY));
         try {
             if (!WriteBlock.isBlocked(target)) {
                 return false;
             }
             preflight.checkSelection();
-            try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
-                new OverwriteCheck(source, primaries, context).requireConsent(false, true);
+            try (TargetNodes primaries = parts.targetAccess().connectWithoutLease()) {
+                new OverwriteCheck(source, primaries, parts).requireConsent(false, true);
             }
             return true;
         } catch (RetryLaterException e) {
@@ -133,19 +131,21 @@ final class CopyStartup {
     }
 
     /** Starts as the only process. If members shared the copy before, this process takes over their slots. */
-    private CopyRecord startAlone(CopyContext context, LeaseKeeper leaseKeeper)
+    private CopyRecord startAlone(CopyParts parts, LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
-        CopyRecord storedRecord = prepare(context, leaseKeeper.storedRecord());
-        return leaseKeeper.hadAssignment() ? new SlotAssigner(source, context).takeOverFromMembers() : storedRecord;
+        CopyRecord storedRecord = prepare(parts, leaseKeeper.storedRecord());
+        return leaseKeeper.hadAssignment()
+                ? new SlotAssigner(source, parts.targetAccess(), parts.lease(), parts.options()).takeOverFromMembers()
+                : storedRecord;
     }
 
     /** Starts as a member. The member that stored the slot assignment has already prepared the target. */
-    private CopyRecord startAsMember(CopyContext context, LeaseKeeper leaseKeeper)
+    private CopyRecord startAsMember(CopyParts parts, LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
-        try (TargetNode metadataNode = context.connectToRecords()) {
+        try (TargetNode metadataNode = parts.targetAccess().connectToRecords()) {
             // Adds this copy, if it has a name, to the target's list of copies. Throws if another copy conflicts with
             // it.
-            context.lease().registry().register(metadataNode.connection());
+            parts.lease().registry().register(metadataNode.connection());
         }
         return leaseKeeper.storedRecord();
     }
@@ -154,13 +154,13 @@ final class CopyStartup {
      * Returns the record to start from: the stored one if the copy can resume, or else a new one. Before a new copy, this method checks
      * that the user's key mapping does not turn two source keys into one, and that the selection matches a key.
      */
-    private CopyRecord prepare(CopyContext context, CopyRecord existing) throws InterruptedException {
+    private CopyRecord prepare(CopyParts parts, CopyRecord existing) throws InterruptedException {
         if (existing.shards().isEmpty()
                 || !inspectedSource.isSourceOf(existing)) { // a resumed copy checks the mapping on each write instead
             preflight.checkMapping(psyncSupport);
             preflight.checkSelection();
         }
-        TargetPreparation preparation = new TargetPreparation(context, events, source, inspectedSource, isTargetClosed);
+        TargetPreparation preparation = new TargetPreparation(parts, events, source, inspectedSource, isTargetClosed);
         CopyRecord storedRecord = preparation.prepare(existing);
         try {
             preflight.checkOtherCopies(); // a copy in the other direction may have begun at the same time
@@ -180,38 +180,38 @@ final class CopyStartup {
      */
     private SlotAssignment getOrCreateAssignment() throws RetryLaterException, InterruptedException {
         // Act as a single process for now, so that the lease covers all slots.
-        CopyContext wholeCopyContext = contextFactory.apply(options.with(next -> {
+        CopyParts parts = partsFactory.apply(options.with(next -> {
             next.assigningMember = next.member;
             next.member = Member.ONLY;
         }));
-        SlotAssignment existing = findMatchingAssignment(wholeCopyContext);
+        SlotAssignment existing = findMatchingAssignment(parts);
         if (existing != null) {
             return existing;
         }
-        LeaseKeeper leaseKeeper = LeaseKeeper.start(wholeCopyContext);
+        LeaseKeeper leaseKeeper = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options());
         try (leaseKeeper) {
             existing = findMatchingAssignment(
-                    wholeCopyContext); // check again under the lease: another member may just have stored one
+                    parts); // check again under the lease: another member may just have stored one
             if (existing != null) {
                 return existing;
             }
             // Ends any earlier assignment. Throws if one of its members is still running.
             leaseKeeper.endAssignment();
-            prepare(wholeCopyContext, leaseKeeper.storedRecord());
-            return new SlotAssigner(source, wholeCopyContext).assign(options.member);
+            prepare(parts, leaseKeeper.storedRecord());
+            return new SlotAssigner(source, parts.targetAccess(), parts.lease(), parts.options())
+                    .assign(options.member);
         }
     }
 
-    private @Nullable SlotAssignment findMatchingAssignment(CopyContext wholeCopyContext)
+    private @Nullable SlotAssignment findMatchingAssignment(CopyParts parts)
             throws RetryLaterException, InterruptedException {
-        try (TargetNode metadataNode = wholeCopyContext.connectToRecords()) {
+        try (TargetNode metadataNode = parts.targetAccess().connectToRecords()) {
             ServerConnection node = metadataNode.connection();
-            SlotAssignment assignment = SlotAssignment.read(node, wholeCopyContext.metadataKeys());
+            SlotAssignment assignment = SlotAssignment.read(node, parts.metadataKeys());
             return assignment != null
                             && !assignment.isEnded()
                             && assignment.describeMismatch(options.member, options) == null
-                            && inspectedSource.isSourceOf(
-                                    TargetStore.readCopyRecord(node, wholeCopyContext.metadataKeys()))
+                            && inspectedSource.isSourceOf(TargetStore.readCopyRecord(node, parts.metadataKeys()))
                     ? assignment
                     : null;
         }

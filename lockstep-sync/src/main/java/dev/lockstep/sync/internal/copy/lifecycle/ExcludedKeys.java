@@ -4,12 +4,12 @@ import dev.lockstep.format.internal.command.KeySelection;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.SlotSets;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.sync.internal.transfer.target.TargetSweep;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Handles target keys that a copy wrote earlier and that a new {@code --exclude} pattern no longer selects. Confined to one thread. */
@@ -26,16 +26,16 @@ final class ExcludedKeys implements TargetKeyScan.PageHandler {
     }
 
     /** Restores the original expiry times of such keys, and warns if there are any. */
-    static void restoreExpiryTimes(TargetNodes primaries, KeySelection previousSelection, CopyContext context)
+    static void restoreExpiryTimes(
+            TargetNodes primaries, KeySelection previousSelection, KeySelection selection, Consumer<String> warnings)
             throws RetryLaterException, InterruptedException {
-        ExcludedKeys keys = new ExcludedKeys(context.selection());
+        ExcludedKeys keys = new ExcludedKeys(selection);
         TargetKeyScan.of(primaries, SlotSets.all(), previousSelection, keys).run();
         if (keys.example != null) {
-            context.warnings()
-                    .accept("The new --exclude matches " + keys.count + " of the keys on the target, such as the "
-                            + keys.example
-                            + ". Sync no longer updates or deletes matching keys. Delete them from the target if the"
-                            + " application must not see stale values");
+            warnings.accept("The new --exclude matches " + keys.count + " of the keys on the target, such as the "
+                    + keys.example
+                    + ". Sync no longer updates or deletes matching keys. Delete them from the target if the"
+                    + " application must not see stale values");
         }
     }
 

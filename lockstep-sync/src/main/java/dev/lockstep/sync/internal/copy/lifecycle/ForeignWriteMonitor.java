@@ -4,7 +4,9 @@ import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.state.TargetLease;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.util.List;
 import java.util.function.Supplier;
@@ -21,18 +23,30 @@ final class ForeignWriteMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ForeignWriteMonitor.class);
     private static final long INTERVAL_MILLIS = 500;
 
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final TargetLease lease;
+    private final CopyOptions options;
     private final Supplier<List<SyncProgress.Lane>> progress;
     private final Thread thread = new Thread(this::run, "lockstep-foreign-writes");
 
-    private ForeignWriteMonitor(CopyContext context, Supplier<List<SyncProgress.Lane>> progress) {
-        this.context = context;
+    private ForeignWriteMonitor(
+            TargetAccess targetAccess,
+            TargetLease lease,
+            CopyOptions options,
+            Supplier<List<SyncProgress.Lane>> progress) {
+        this.targetAccess = targetAccess;
+        this.lease = lease;
+        this.options = options;
         this.progress = progress;
     }
 
     /** @param progress empty while the target may have other writers, as during a cut-over */
-    static ForeignWriteMonitor start(CopyContext context, Supplier<List<SyncProgress.Lane>> progress) {
-        ForeignWriteMonitor monitor = new ForeignWriteMonitor(context, progress);
+    static ForeignWriteMonitor start(
+            TargetAccess targetAccess,
+            TargetLease lease,
+            CopyOptions options,
+            Supplier<List<SyncProgress.Lane>> progress) {
+        ForeignWriteMonitor monitor = new ForeignWriteMonitor(targetAccess, lease, options, progress);
         monitor.thread.setDaemon(true);
         monitor.thread.start();
         return monitor;
@@ -58,8 +72,8 @@ final class ForeignWriteMonitor implements AutoCloseable {
             if (!gainsKeys(work)) {
                 return false;
             }
-            try (TargetNodes target = context.connect()) {
-                new ForeignWrites(target, context).record();
+            try (TargetNodes target = targetAccess.connect()) {
+                new ForeignWrites(target, lease, options).record();
             }
             LOG.warn("Another client is writing to the target. If the application has moved there, end the sync with"
                     + " lockstep cut-over");
@@ -71,8 +85,8 @@ final class ForeignWriteMonitor implements AutoCloseable {
     }
 
     private boolean gainsKeys(long work) throws RetryLaterException, InterruptedException {
-        try (TargetNodes target = TargetNodes.openWithoutLease(context)) {
-            ForeignWrites writes = new ForeignWrites(target, context);
+        try (TargetNodes target = targetAccess.connectWithoutLease()) {
+            ForeignWrites writes = new ForeignWrites(target, lease, options);
             ForeignWrites.Size first = writes.readSize();
             ForeignWrites.Size latest = first;
             // A write of the copy reaches the target before it is counted, so the copy must also be idle after a

@@ -9,10 +9,12 @@ import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.copier.CopyEvents;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
 import dev.lockstep.sync.internal.copy.copier.IdleCopier;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier;
 import dev.lockstep.sync.internal.copy.cutover.AddressMoveGuard;
+import dev.lockstep.sync.internal.copy.cutover.ControlledCopy;
 import dev.lockstep.sync.internal.copy.cutover.CutOverCoordinator;
 import dev.lockstep.sync.internal.copy.cutover.CutOverFollowers;
 import dev.lockstep.sync.internal.copy.cutover.CutOverProgress;
@@ -26,9 +28,9 @@ import dev.lockstep.sync.internal.copy.keywise.KeywiseCopier;
 import dev.lockstep.sync.internal.copy.preflight.CheckRetrier;
 import dev.lockstep.sync.internal.copy.preflight.CopyMethod;
 import dev.lockstep.sync.internal.copy.psync.PsyncCopier;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.source.AbandonmentWatcher;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyLiveness;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.CopyRecord;
@@ -61,11 +63,10 @@ import org.slf4j.LoggerFactory;
  * copier, and runs the cut-over that hands the target to the application. It may be one of several processes (members) that share a copy.
  * Thread-safe.
  */
-public final class RunningCopy implements AutoCloseable {
+public final class RunningCopy implements ControlledCopy, AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(RunningCopy.class);
     private static final long POLL_MILLIS = 20;
-    public static final Duration REPORT_INTERVAL = Duration.ofSeconds(5);
 
     /**
      * A copy counts as finished only if it is closed within this time after catching up. Otherwise it is taken for a standby that was meant
@@ -77,7 +78,7 @@ public final class RunningCopy implements AutoCloseable {
     /** Detects that the application writes to another primary than the one being copied. */
     private final AbandonmentWatcher abandonmentWatcher;
 
-    private final CopyContext context;
+    private final CopyParts parts;
     /** Renews the lease, an expiring key in the target, in the background. */
     private final LeaseKeeper leaseKeeper;
 
@@ -147,33 +148,36 @@ public final class RunningCopy implements AutoCloseable {
                         target,
                         options,
                         events,
-                        effectiveOptions -> new CopyContext(
+                        effectiveOptions -> CopyParts.create(
                                 target,
                                 sourceDeployment.toString(),
                                 effectiveOptions,
                                 events::warnNotCopied,
-                                nanoClock,
-                                wallClockMillis))
+                                new Clocks(nanoClock, wallClockMillis)))
                 .start();
         this.leaseKeeper = closeOnShutdown(startup.leaseKeeper(), LeaseKeeper::close);
-        this.context = startup.context();
+        this.parts = startup.parts();
         this.copyMethod = startup.copyMethod();
         closers.push(this::markIfFinished);
         closers.push(this::recordStop);
         this.copier = startCopier(startup.storedRecord());
-        if (ForeignWrites.areDetectable(context)) {
+        if (ForeignWrites.areDetectable(parts.options())) {
             closeOnShutdown(
-                    ForeignWriteMonitor.start(context, () -> isCuttingOver.get() ? List.of() : copier.progress()),
+                    ForeignWriteMonitor.start(
+                            parts.targetAccess(),
+                            parts.lease(),
+                            parts.options(),
+                            () -> isCuttingOver.get() ? List.of() : copier.progress()),
                     ForeignWriteMonitor::close);
         }
     }
 
     private SourceCopier startCopier(CopyRecord stored) {
-        if (context.selection().slots().isEmpty()) {
+        if (parts.selection().slots().isEmpty()) {
             LOG.warn(
                     "Sync process {} has nothing to copy and stays idle: all source shards are assigned to other sync"
                             + " processes (--member)",
-                    context.options().member);
+                    parts.options().member);
             return new IdleCopier();
         }
         LOG.debug("Starting to copy {}", copyMethod.isKeywise() ? "key by key" : "by PSYNC");
@@ -181,16 +185,16 @@ public final class RunningCopy implements AutoCloseable {
             KeywiseCopier keywise = new KeywiseCopier(
                     source,
                     abandonmentWatcher,
-                    context,
+                    parts,
                     events,
                     detection -> events.warnKeyByKey(
                             copyMethod.keywiseWarning(detection).toString()));
             closeOnShutdown(keywise, SourceCopier::close).start();
             return keywise;
         }
-        Optional.ofNullable(copyMethod.blockingFinding(context.metadataKeys()))
+        Optional.ofNullable(copyMethod.blockingFinding(parts.metadataKeys()))
                 .ifPresent(obstacle -> LOG.warn("{}", obstacle));
-        PsyncCopier psync = new PsyncCopier(source, abandonmentWatcher, context, events);
+        PsyncCopier psync = new PsyncCopier(source, abandonmentWatcher, parts, events);
         closeOnShutdown(psync, SourceCopier::close).start(stored.shards());
         return psync;
     }
@@ -200,27 +204,31 @@ public final class RunningCopy implements AutoCloseable {
         return resource;
     }
 
+    @Override
     public ServerAccess source() {
         return source;
     }
 
-    public CopyContext context() {
-        return context;
+    @Override
+    public CopyParts parts() {
+        return parts;
     }
 
+    @Override
     public LeaseKeeper leaseKeeper() {
         return leaseKeeper;
     }
 
+    @Override
     public SourceCopier copier() {
         return copier;
     }
 
     public List<SlotRange> slots() {
-        return SlotRange.of(context.selection().slots());
+        return SlotRange.of(parts.selection().slots());
     }
 
-    /** The progress of each source shard, including problems such as an unreachable primary. */
+    @Override
     public List<SyncProgress.Lane> progress() {
         List<SyncProgress.Lane> last = progressAtStop;
         return last != null
@@ -230,15 +238,13 @@ public final class RunningCopy implements AutoCloseable {
                         .toList();
     }
 
+    @Override
     public void stopCopier() {
         progressAtStop = copier.progress();
         copier.close();
     }
 
-    /**
-     * Called in a member that has stopped copying for a cut-over. The leader, member 0, will delete this member's lease, which must not
-     * count as a failure.
-     */
+    @Override
     public void expectLeaseRemoval() {
         expectsLeaseRemoval = true;
     }
@@ -246,11 +252,11 @@ public final class RunningCopy implements AutoCloseable {
     /** Restarts the copier after a cut-over failed late. Returns false if the copy cannot continue in this process. */
     private boolean resumeCopier() {
         Thread.interrupted(); // clear the interrupt that cancelled the cut-over; this thread ends anyway
-        try (TargetNodes primaries = context.connect()) {
+        try (TargetNodes primaries = parts.targetAccess().connect()) {
             CopyRecord stored = new TargetStore(primaries).readCopyRecord();
             // If the shards' progress records are gone, the cut-over has deleted them, and there is nothing to resume
             // from. A member detects that by the check of its stored slot assignment instead.
-            if (stored.shards().isEmpty() && context.options().member.isOnly()) {
+            if (stored.shards().isEmpty() && parts.options().member.isOnly()) {
                 return false;
             }
             copier = startCopier(stored);
@@ -265,19 +271,19 @@ public final class RunningCopy implements AutoCloseable {
     /** Waits until the target has caught up. Returns false on timeout. */
     public boolean awaitInSync(Duration timeout) throws InterruptedException {
         BooleanSupplier inSync = copier.inSyncCondition(timeout);
-        long deadlineNanos = context.nowNanos() + timeout.toNanos();
+        long deadlineNanos = parts.nowNanos() + timeout.toNanos();
         while (abandonmentWatcher.problem() != null || !inSync.getAsBoolean()) {
             throwIfFailed();
-            if (context.nowNanos() - deadlineNanos > 0) {
+            if (parts.nowNanos() - deadlineNanos > 0) {
                 return false;
             }
             Thread.sleep(POLL_MILLIS);
         }
-        lastInSyncNanos = context.nowNanos();
+        lastInSyncNanos = parts.nowNanos();
         return true;
     }
 
-    /** Waits without a time limit, and says every few seconds what the copy is doing. */
+    @Override
     public void awaitInSync(Consumer<String> progressLines) throws InterruptedException {
         while (!awaitInSync(REPORT_INTERVAL)) {
             if (abandonmentWatcher.problem() != null) {
@@ -295,20 +301,25 @@ public final class RunningCopy implements AutoCloseable {
      * @param progressLines receives a line for the user at each step
      */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> progressLines) throws InterruptedException {
-        if (!context.options().member.isOnly()) {
-            throw new SyncException("The sync process with --member " + context.options().member
+        if (!parts.options().member.isOnly()) {
+            throw new SyncException("The sync process with --member " + parts.options().member
                     + " cannot cut over on its own. Call Sync.acceptOrders in every sync process, and request the"
                     + " cut-over with CutOverOrder or lockstep cut-over");
         }
-        WriteStopMode stopMode = context.options().writesStopped ? WriteStopMode.STOPPED : WriteStopMode.PAUSE;
+        WriteStopMode stopMode = parts.options().writesStopped ? WriteStopMode.STOPPED : WriteStopMode.PAUSE;
         CutOverRequest.Options cutOverOptions = new CutOverRequest.Options(
                 hold,
                 stopMode == WriteStopMode.PAUSE,
                 /* comparesPaused= */ false,
                 Duration.ZERO,
-                context.options().leavesSourceOpen);
-        TargetHandOver handOver =
-                new TargetHandOver(leaseKeeper, context, source.deployment().toString());
+                parts.options().leavesSourceOpen);
+        TargetHandOver handOver = new TargetHandOver(
+                leaseKeeper,
+                parts.targetAccess(),
+                parts.lease(),
+                parts.options(),
+                parts.clocks(),
+                source.deployment().toString());
         CutOverListener listener = new CutOverListener() {
             @Override
             public void step(String line) {
@@ -319,7 +330,8 @@ public final class RunningCopy implements AutoCloseable {
                 new CutOverCoordinator(
                         this,
                         handOver,
-                        new CutOverFollowers(context, progressLines),
+                        new CutOverFollowers(
+                                parts.targetAccess(), parts.options().member, parts.clocks(), progressLines),
                         cutOverOptions,
                         stopMode,
                         proof,
@@ -328,12 +340,12 @@ public final class RunningCopy implements AutoCloseable {
                 handOver);
     }
 
-    /** Runs a cut-over. If that fails, the copy goes on if it can. */
+    @Override
     public CutOver runCutOver(CutOverTask task, TargetHandOver handOver) throws InterruptedException {
         if (!isCuttingOver.compareAndSet(false, true)) {
             throw new SyncException("A cut-over of this sync is already in progress or has completed");
         }
-        Instant start = Instant.ofEpochMilli(context.wallClockMillis().getAsLong());
+        Instant start = Instant.ofEpochMilli(parts.clocks().nowMillis());
         boolean done = false;
         try {
             CutOver result = task.run();
@@ -343,14 +355,14 @@ public final class RunningCopy implements AutoCloseable {
             throw SyncException.from(e);
         } finally {
             if (done) {
-                context.lease().pin().onHandedOver(start);
+                parts.lease().pin().onHandedOver(start);
                 closers.push(task::close);
             } else {
                 // Undo the hand-over: remove the mark that blocks later copies, and again allow a member to write only
                 // while the target stores the members' slot assignment.
                 handOver.removeMark();
                 task.close();
-                context.lease().membership().setOutlivesAssignment(false);
+                parts.lease().membership().setOutlivesAssignment(false);
                 expectsLeaseRemoval = false;
                 if (progressAtStop != null && !resumeCopier()) {
                     endReason = "Copying had already stopped when the cut-over failed. " + handOver.recoveryAdvice();
@@ -366,8 +378,13 @@ public final class RunningCopy implements AutoCloseable {
         if (requestReceiver != null) {
             throw new IllegalStateException("This sync already accepts cut-over requests");
         }
-        CutOverRequestReceiver receiver =
-                new CutOverRequestReceiver(new CutOverRequestHandler(this, proofFactory), context, listener);
+        CutOverRequestReceiver receiver = new CutOverRequestReceiver(
+                new CutOverRequestHandler(this, proofFactory),
+                parts.targetAccess(),
+                parts.lease(),
+                parts.options(),
+                parts.clocks(),
+                listener);
         requestReceiver = receiver;
         receiver.start();
     }
@@ -378,10 +395,10 @@ public final class RunningCopy implements AutoCloseable {
         if (receiver == null) {
             throw new IllegalStateException("This sync does not accept cut-over requests; call acceptOrders first");
         }
-        long deadlineNanos = context.nowNanos() + timeout.toNanos();
+        long deadlineNanos = parts.nowNanos() + timeout.toNanos();
         while (!receiver.completion().isDone()) {
             throwIfFailed();
-            if (context.nowNanos() - deadlineNanos > 0) {
+            if (parts.nowNanos() - deadlineNanos > 0) {
                 return Optional.empty();
             }
             Thread.sleep(POLL_MILLIS);
@@ -389,7 +406,7 @@ public final class RunningCopy implements AutoCloseable {
         return Optional.of(receiver.completion().join());
     }
 
-    /** @throws SyncException if the copy has ended */
+    @Override
     public void throwIfFailed() {
         try {
             if (!expectsLeaseRemoval) {
@@ -412,7 +429,7 @@ public final class RunningCopy implements AutoCloseable {
     public void finish() {
         try {
             throwIfFailed();
-            finished = requestReceiver == null && context.nowNanos() - lastInSyncNanos < FINISH_WINDOW.toNanos();
+            finished = requestReceiver == null && parts.nowNanos() - lastInSyncNanos < FINISH_WINDOW.toNanos();
         } catch (RuntimeException e) {
             LOG.debug("Sync failed after it had caught up", e);
         }
@@ -420,14 +437,14 @@ public final class RunningCopy implements AutoCloseable {
     }
 
     private void recordStop() {
-        if (isCuttingOver.get() || !ForeignWrites.areDetectable(context)) {
+        if (isCuttingOver.get() || !ForeignWrites.areDetectable(parts.options())) {
             return;
         }
         boolean interrupted = Thread.interrupted(); // as after Ctrl-C
         try {
-            context.lease().throwIfLost();
-            try (TargetNodes primaries = context.connect()) {
-                new ForeignWrites(primaries, context).onStop();
+            parts.lease().throwIfLost();
+            try (TargetNodes primaries = parts.targetAccess().connect()) {
+                new ForeignWrites(primaries, parts.lease(), parts.options()).onStop();
             }
         } catch (RetryLaterException | OperatorNeededException e) {
             LOG.debug("Cannot record the stop in the target: {}", e.getMessage());
@@ -444,9 +461,9 @@ public final class RunningCopy implements AutoCloseable {
             return;
         }
         finished = false;
-        try (TargetNode metadataNode = context.connectToRecords()) {
-            if (context.lease().hasOwnDataId(metadataNode.connection())) {
-                CopyLiveness.markFinished(metadataNode.connection(), context.metadataKeys(), context.options().member);
+        try (TargetNode metadataNode = parts.targetAccess().connectToRecords()) {
+            if (parts.lease().hasOwnDataId(metadataNode.connection())) {
+                CopyLiveness.markFinished(metadataNode.connection(), parts.metadataKeys(), parts.options().member);
             }
         } catch (RetryLaterException | OperatorNeededException e) {
             LOG.warn(

@@ -6,13 +6,15 @@ import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.copy.psync.SlotPartitioner;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.source.SourceNodes;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.CopyRecord;
+import dev.lockstep.sync.internal.transfer.state.RandomIds;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.sync.internal.transfer.state.SlotAssignment;
+import dev.lockstep.sync.internal.transfer.state.TargetLease;
 import dev.lockstep.sync.internal.transfer.state.TargetStore;
 import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
@@ -31,19 +33,22 @@ final class SlotAssigner {
     private static final Logger LOG = LoggerFactory.getLogger(SlotAssigner.class);
 
     private final ServerAccess source;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final TargetLease lease;
+    private final CopyOptions options;
 
-    SlotAssigner(ServerAccess source, CopyContext context) {
+    SlotAssigner(ServerAccess source, TargetAccess targetAccess, TargetLease lease, CopyOptions options) {
         this.source = source;
-        this.context = context;
+        this.targetAccess = targetAccess;
+        this.lease = lease;
+        this.options = options;
     }
 
     /** Computes and stores the slot assignment of all members. */
     SlotAssignment assign(Member member) throws RetryLaterException, InterruptedException {
-        CopyOptions options = context.options();
-        try (TargetNodes primaries = context.connect()) {
+        try (TargetNodes primaries = targetAccess.connect()) {
             TargetStore store = new TargetStore(primaries);
-            SlotAssignment previous = SlotAssignment.read(store.connection(), context.metadataKeys());
+            SlotAssignment previous = SlotAssignment.read(store.connection(), options.selection.metadataKeys());
             List<Shard> shards = source.shards();
             // Keep the previous assignment if the member count is unchanged and there is progress to resume.
             List<List<SlotRange>> slotsByMember = previous != null
@@ -52,9 +57,9 @@ final class SlotAssigner {
                     ? previous.slotsByMember()
                     : SlotPartitioner.partition(member.count(), shards, reuseOrDeleteRecords(store, shards));
             SlotAssignment assignment = new SlotAssignment(
-                    Long.toHexString(context.newCopyId()), SlotAssignment.sharedOptionsOf(options), slotsByMember);
-            ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
-            context.lease().membership().storeAssignment(store.connection(), assignment);
+                    Long.toHexString(RandomIds.next()), SlotAssignment.sharedOptionsOf(options), slotsByMember);
+            ReplicaWait replicaWait = ReplicaWait.create(primaries);
+            lease.membership().storeAssignment(store.connection(), assignment);
             replicaWait.await();
             return assignment;
         }
@@ -62,10 +67,10 @@ final class SlotAssigner {
 
     /** Takes over from members that have stopped. Returns the record to resume from. */
     CopyRecord takeOverFromMembers() throws RetryLaterException, InterruptedException {
-        try (TargetNodes primaries = context.connect()) {
+        try (TargetNodes primaries = targetAccess.connect()) {
             TargetStore store = new TargetStore(primaries);
             reuseOrDeleteRecords(store, source.shards());
-            context.lease().membership().removeAssignment(store.connection());
+            lease.membership().removeAssignment(store.connection());
             return store.readCopyRecord();
         }
     }
@@ -89,7 +94,7 @@ final class SlotAssigner {
     }
 
     private boolean areSlotsStable(List<Shard> shards) throws RetryLaterException, InterruptedException {
-        try (SourceNodes nodes = new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, context.timeout())) {
+        try (SourceNodes nodes = new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, targetAccess.timeout())) {
             for (Shard shard : shards) {
                 if (source.isSharded() && !nodes.readSlots(shard.name()).slots().isStable()) {
                     return false;

@@ -6,13 +6,13 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.copy.copier.CopyEvents;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
 import dev.lockstep.sync.internal.copy.preflight.InspectedDeployment;
 import dev.lockstep.sync.internal.copy.preflight.OverwriteCheck;
 import dev.lockstep.sync.internal.copy.preflight.SelectionCheck;
 import dev.lockstep.sync.internal.transfer.apply.ExistingKeys;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.CopyRecord;
 import dev.lockstep.sync.internal.transfer.state.CutOverMark;
@@ -42,7 +42,7 @@ final class TargetPreparation {
 
     private static final Logger LOG = LoggerFactory.getLogger(TargetPreparation.class);
 
-    private final CopyContext context;
+    private final CopyParts parts;
     private final CopyOptions options;
     private final CopyEvents events;
     private final ServerAccess sourceAccess;
@@ -51,15 +51,15 @@ final class TargetPreparation {
 
     /** @param wasClosed whether this start has reopened the target */
     TargetPreparation(
-            CopyContext context,
+            CopyParts parts,
             CopyEvents events,
             ServerAccess sourceAccess,
             InspectedDeployment source,
             boolean wasClosed) {
         this.wasClosed = wasClosed;
         this.sourceAccess = sourceAccess;
-        this.context = context;
-        this.options = context.options();
+        this.parts = parts;
+        this.options = parts.options();
         this.events = events;
         this.source = source;
     }
@@ -79,11 +79,11 @@ final class TargetPreparation {
         if (resumes) {
             checkSelection(stored.selection());
         }
-        try (TargetNodes primaries = context.connect()) {
+        try (TargetNodes primaries = parts.targetAccess().connect()) {
             TargetStore store = new TargetStore(primaries);
             if (resumes) {
-                new ForeignWrites(primaries, context)
-                        .check(new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS));
+                new ForeignWrites(primaries, parts.lease(), parts.options())
+                        .check(new SourceLossGuard(parts.options(), parts.clocks(), store, SourceLossGuard.ALL_SHARDS));
             }
             if (resumes && isUpToDate(stored)) {
                 return stored;
@@ -97,7 +97,7 @@ final class TargetPreparation {
                 return resume(primaries, store, stored);
             }
             boolean isRebuiltSource = isOtherSource
-                    && new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS)
+                    && new SourceLossGuard(parts.options(), parts.clocks(), store, SourceLossGuard.ALL_SHARDS)
                             .checkOtherSource(source.configuredAddress());
             return isRebuiltSource
                     ? restartAllShards(primaries, store, stored)
@@ -111,14 +111,14 @@ final class TargetPreparation {
     private boolean isUpToDate(CopyRecord stored) {
         return source.identity().equals(stored.source())
                 && !excludesMore(stored)
-                && !context.metadataKeys().isNamed();
+                && !parts.metadataKeys().isNamed();
     }
 
     private CopyRecord resume(TargetNodes primaries, TargetStore store, CopyRecord stored)
             throws RetryLaterException, InterruptedException {
         restoreExpiryOfExcludedKeys(primaries, stored);
         register(store);
-        store.write(context.selection(), source.identity());
+        store.write(parts.selection(), source.identity());
         return stored;
     }
 
@@ -129,15 +129,14 @@ final class TargetPreparation {
         restoreExpiryOfExcludedKeys(primaries, stored);
         register(store);
         store.deleteAllShardRecords();
-        store.write(context.selection(), source.identity());
+        store.write(parts.selection(), source.identity());
         return store.readCopyRecord();
     }
 
     private CopyRecord startNewCopy(TargetNodes primaries, TargetStore store, CopyRecord stored, boolean isOtherSource)
             throws RetryLaterException, InterruptedException {
-        ExistingKeys existing = new ExistingKeys(primaries, context);
-        boolean ownsKeys =
-                new OverwriteCheck(sourceAccess, primaries, context).requireConsent(isOtherSource, wasClosed);
+        ExistingKeys existing = new ExistingKeys(primaries, parts.targetAccess(), parts.lease(), parts.warnings());
+        boolean ownsKeys = new OverwriteCheck(sourceAccess, primaries, parts).requireConsent(isOtherSource, wasClosed);
         register(store);
         if (options.existing == Existing.REPLACE) {
             long keyCount = existing.roughCount();
@@ -148,7 +147,7 @@ final class TargetPreparation {
             existing.warnOfWipe();
             // The flush is deferred until the copy's first write, so that a copy that fails its checks leaves the
             // data intact.
-            context.pendingWipe().request(this::wipe);
+            parts.pendingWipe().request(this::wipe);
         }
         if (isOtherSource) {
             LOG.warn(
@@ -159,7 +158,7 @@ final class TargetPreparation {
         if (isOtherSource || options.existing != Existing.FAIL) {
             store.deleteCopyRecords(); // also what the guard against lost writes knows of an earlier copy
         }
-        store.write(context.selection(), source.identity());
+        store.write(parts.selection(), source.identity());
         if (ownsKeys) {
             store.markStarted(); // a restart would not find the cut-over mark any more
         }
@@ -167,7 +166,7 @@ final class TargetPreparation {
     }
 
     private void register(TargetStore store) throws RetryLaterException, InterruptedException {
-        context.lease().registry().register(store.connection());
+        parts.lease().registry().register(store.connection());
     }
 
     /**
@@ -179,7 +178,7 @@ final class TargetPreparation {
         if (!isOptionGiven) {
             return;
         }
-        try (TargetNodes primaries = context.connect()) {
+        try (TargetNodes primaries = parts.targetAccess().connect()) {
             for (CutOverMark mark : CutOverMark.read(primaries.recordsConnection())) {
                 if (mark.conflictsWith(options)) {
                     LOG.warn(
@@ -199,9 +198,9 @@ final class TargetPreparation {
     }
 
     private void wipe(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        new ExistingKeys(primaries, context).wipe();
+        new ExistingKeys(primaries, parts.targetAccess(), parts.lease(), parts.warnings()).wipe();
         // the flush has deleted this record too
-        new TargetStore(primaries).write(context.selection(), source.identity());
+        new TargetStore(primaries).write(parts.selection(), source.identity());
     }
 
     /**
@@ -210,9 +209,9 @@ final class TargetPreparation {
      */
     void undo(CopyRecord before) throws InterruptedException {
         if (!before.isStarted()) {
-            try (TargetNodes primaries = context.connect()) {
+            try (TargetNodes primaries = parts.targetAccess().connect()) {
                 new TargetStore(primaries).deleteCopyRecords();
-                context.lease().registry().unregister(primaries.recordsConnection());
+                parts.lease().registry().unregister(primaries.recordsConnection());
             } catch (RetryLaterException e) {
                 LOG.warn("Cannot remove the sync metadata from the target after the failed start: {}", e.getMessage());
             }
@@ -223,20 +222,21 @@ final class TargetPreparation {
     private boolean excludesMore(CopyRecord stored) {
         return !CopyRecord.parseSelection(stored.selection())
                 .toString()
-                .equals(context.selection().toString());
+                .equals(parts.selection().toString());
     }
 
     /** Newly excluded keys stay in the target. This restores their original expiry times, which the copy may have extended. */
     private void restoreExpiryOfExcludedKeys(TargetNodes primaries, CopyRecord stored)
             throws RetryLaterException, InterruptedException {
         if (excludesMore(stored)) {
-            ExcludedKeys.restoreExpiryTimes(primaries, CopyRecord.parseSelection(stored.selection()), context);
+            ExcludedKeys.restoreExpiryTimes(
+                    primaries, CopyRecord.parseSelection(stored.selection()), parts.selection(), parts.warnings());
         }
     }
 
     /** @throws SyncException unless the selection is the recorded one, or only excludes more */
     private void checkSelection(@Nullable String recorded) {
-        Preflight.Finding mismatch = SelectionCheck.findConflict(recorded, context.selection());
+        Preflight.Finding mismatch = SelectionCheck.findConflict(recorded, parts.selection());
         if (mismatch != null) {
             throw new SyncException(mismatch.toString());
         }

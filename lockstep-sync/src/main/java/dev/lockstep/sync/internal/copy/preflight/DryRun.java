@@ -9,6 +9,8 @@ import dev.lockstep.sync.Preflight;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
@@ -18,7 +20,6 @@ import dev.lockstep.sync.internal.transfer.server.WriteBlock;
 import dev.lockstep.sync.internal.transfer.source.ChangeDetection;
 import dev.lockstep.sync.internal.transfer.source.PsyncSupport;
 import dev.lockstep.sync.internal.transfer.source.SourceChecks;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.CopyRecord;
 import dev.lockstep.sync.internal.transfer.state.MemberKeys;
@@ -123,7 +124,8 @@ public final class DryRun {
             try (ServerConnection probe = target.probe(node)) {
                 // The first primary owns slot 0, which has the copy's records and lease.
                 if (targets.isEmpty()) {
-                    leaseHolder = probe.callOrError("GET", new MemberKeys(metadataKeys(), options.member).leaseOwnerKey())
+                    leaseHolder = probe.callOrError(
+                                    "GET", new MemberKeys(metadataKeys(), options.member).leaseOwnerKey())
                             .string();
                     memberConflicts = memberConflicts(probe, sourceSide.isSourceOf(targetSide.storedRecord()));
                     storedCopy = storedCopy(probe, storedRecord);
@@ -163,8 +165,8 @@ public final class DryRun {
         findings.addAll(conflicts);
         if (new Preflight(conflicts).isClear()) { // otherwise its advice would mislead
             CopyOptions wholeCopy = options.with(next -> next.member = Member.ONLY);
-            CopyContext context = new CopyContext(target, "", wholeCopy, warning -> {}, nanoClock, wallClockMillis);
-            findings.addAll(TargetDataCheck.run(source, sourceSide, context, targetSide.storedRecord()));
+            CopyParts parts = CopyParts.create(target, "", wholeCopy, _ -> {}, new Clocks(nanoClock, wallClockMillis));
+            findings.addAll(TargetDataCheck.run(source, sourceSide, parts, targetSide.storedRecord()));
         }
         if (storedRecord.shards().isEmpty() && !options.endsByCutOver) {
             findings.addAll(SelectionCheck.requireMatch(source, options));

@@ -8,6 +8,7 @@ import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.LossDetector;
 import dev.lockstep.sync.internal.transfer.apply.ExistingKeys;
 import dev.lockstep.sync.internal.transfer.apply.FunctionLibraries;
@@ -15,7 +16,6 @@ import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.server.ShardNodes;
 import dev.lockstep.sync.internal.transfer.state.Canaries;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.CutOverMark;
 import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
@@ -39,14 +39,14 @@ public final class OverwriteCheck {
 
     private final ServerAccess source;
     private final TargetNodes target;
-    private final CopyContext context;
+    private final CopyParts parts;
     private final CopyOptions options;
 
-    public OverwriteCheck(ServerAccess source, TargetNodes target, CopyContext context) {
+    public OverwriteCheck(ServerAccess source, TargetNodes target, CopyParts parts) {
         this.source = source;
         this.target = target;
-        this.context = context;
-        this.options = context.options();
+        this.parts = parts;
+        this.options = parts.options();
     }
 
     /**
@@ -70,7 +70,7 @@ public final class OverwriteCheck {
         if (!isOtherSource && isOwnCopyWithoutRecords()) {
             return true;
         }
-        new ExistingKeys(target, context)
+        new ExistingKeys(target, parts.targetAccess(), parts.lease(), parts.warnings())
                 .requireNone(
                         isOtherSource
                                 ? ExistingKeys.Operation.COPY_OVER_OTHER_SOURCE
@@ -110,7 +110,7 @@ public final class OverwriteCheck {
 
     /** The records are lost if one server of a cluster restarts empty. The end of a copy would have removed its canaries too. */
     private boolean isOwnCopyWithoutRecords() throws RetryLaterException, InterruptedException {
-        return context.lease().pin().exists() && Canaries.existAny(target);
+        return parts.lease().pin().exists() && Canaries.existAny(target);
     }
 
     private void requireNoOtherLibraries() throws RetryLaterException, InterruptedException {
@@ -167,11 +167,15 @@ public final class OverwriteCheck {
     /** The mark is on one shard, and says nothing of another that has restarted empty. */
     private void requireNoLossSince(CutOverMark mark) throws RetryLaterException, InterruptedException {
         long ageSeconds = Duration.between(
-                        mark.time(),
-                        Instant.ofEpochMilli(context.wallClockMillis().getAsLong()))
+                        mark.time(), Instant.ofEpochMilli(parts.clocks().nowMillis()))
                 .toSeconds();
         LossDetector detector = new LossDetector(
-                context, target, new SourceLossGuard(context, new TargetStore(target), SourceLossGuard.ALL_SHARDS));
+                parts.targetAccess(),
+                parts.options(),
+                parts.clocks(),
+                target,
+                new SourceLossGuard(
+                        parts.options(), parts.clocks(), new TargetStore(target), SourceLossGuard.ALL_SHARDS));
         for (Shard shard : source.shardsWithSlots()) {
             try (ServerConnection primary =
                     source.probe(ShardNodes.primary(shard).address())) {
@@ -194,7 +198,7 @@ public final class OverwriteCheck {
     }
 
     private boolean isTarget(String uri) {
-        return context.target().deployment().seeds().stream()
+        return parts.targetAccess().servers().deployment().seeds().stream()
                 .anyMatch(seed -> Pattern.compile("[/@,]" + Pattern.quote(seed.toString()) + "\\b")
                         .matcher(uri)
                         .find());
@@ -204,7 +208,7 @@ public final class OverwriteCheck {
     private void requireInverseSelection(List<CutOverMark> marks, CutOverMark latest)
             throws RetryLaterException, InterruptedException {
         boolean flushes =
-                options.existing == Existing.WIPE && !context.metadataKeys().isNamed();
+                options.existing == Existing.WIPE && !parts.metadataKeys().isNamed();
         TargetKeyScan.of(
                         target,
                         SlotSets.all(),

@@ -6,13 +6,13 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
 import dev.lockstep.sync.internal.copy.copier.LossDetector;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.server.ShardNodes;
 import dev.lockstep.sync.internal.transfer.server.WriteBlock;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyRecord;
 import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
 import dev.lockstep.sync.internal.transfer.state.TargetStore;
@@ -27,26 +27,29 @@ final class TargetDataCheck {
     private TargetDataCheck() {}
 
     /** @param stored the target's record of this copy, from whichever source */
-    static List<Finding> run(
-            ServerAccess source, InspectedDeployment sourceSide, CopyContext context, CopyRecord stored)
+    static List<Finding> run(ServerAccess source, InspectedDeployment sourceSide, CopyParts parts, CopyRecord stored)
             throws RetryLaterException, InterruptedException {
-        try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
+        try (TargetNodes primaries = parts.targetAccess().connectWithoutLease()) {
             TargetStore store = new TargetStore(primaries);
-            SourceLossGuard guard = new SourceLossGuard(context, store, SourceLossGuard.ALL_SHARDS);
+            SourceLossGuard guard =
+                    new SourceLossGuard(parts.options(), parts.clocks(), store, SourceLossGuard.ALL_SHARDS);
             boolean isOtherSource = stored.isStarted() && !sourceSide.isSourceOf(stored);
             if (!stored.isStarted() || (isOtherSource && !guard.checkOtherSource(sourceSide.configuredAddress()))) {
-                new OverwriteCheck(source, primaries, context)
-                        .requireConsent(isOtherSource, WriteBlock.isBlocked(context.target()));
+                new OverwriteCheck(source, primaries, parts)
+                        .requireConsent(
+                                isOtherSource,
+                                WriteBlock.isBlocked(parts.targetAccess().servers()));
                 return List.of();
             }
-            String refusal = new ForeignWrites(primaries, context).findRefusal(guard);
+            String refusal = new ForeignWrites(primaries, parts.lease(), parts.options()).findRefusal(guard);
             if (refusal != null) {
                 return List.of(new Finding(Weight.FAILS, refusal, ""));
             }
             for (Shard shard : source.shardsWithSlots()) {
                 try (ServerConnection primary =
                         source.probe(ShardNodes.primary(shard).address())) {
-                    String loss = new LossDetector(context, primaries, guard)
+                    String loss = new LossDetector(
+                                    parts.targetAccess(), parts.options(), parts.clocks(), primaries, guard)
                             .findLoss(primary, SlotRange.toSet(shard.slots()));
                     if (loss != null) {
                         return List.of(new Finding(Weight.FAILS, loss, ""));

@@ -8,14 +8,15 @@ import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.sync.PromotionResult;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.SpoolReplay;
 import dev.lockstep.sync.internal.copy.promotion.StandbyState.Pending;
 import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.DeploymentIdentity;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.state.Canaries;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyMetadata;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.CopyRecord;
@@ -98,7 +99,8 @@ public final class PromotionRun {
         while (true) {
             long attemptNanos = nanoClock.getAsLong();
             String problem;
-            try (TargetNodes primaries = TargetNodes.openWithoutLease(newContext(KeySelection.ALL, false))) {
+            try (TargetNodes primaries =
+                    newParts(KeySelection.ALL, false).targetAccess().connectWithoutLease()) {
                 return hasCopy(primaries) ? promote(primaries, firstFailureNanos != null) : resume(primaries);
             } catch (RetryLaterException e) {
                 problem = String.valueOf(e.getMessage());
@@ -135,14 +137,14 @@ public final class PromotionRun {
             StandbyState state = inspect(primaries);
             Instant promotedAt = null;
             if (refusals.isEmpty() && !options.isDryRun() && (!isRefused(state) || spools.hasSpools())) {
-                CopyContext context = newContext(selection, true);
-                try (LeaseKeeper lease = LeaseKeeper.start(context)) {
-                    refusals.addAll(spools.apply(context, store.connection(), options.acceptsIncomplete(), progress));
-                    try (TargetNodes writer = context.connect()) { // fences all processes of the copy
+                CopyParts parts = newParts(selection, true);
+                try (LeaseKeeper lease = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options())) {
+                    refusals.addAll(spools.apply(parts, store.connection(), options.acceptsIncomplete(), progress));
+                    try (TargetNodes writer = parts.targetAccess().connect()) { // fences all processes of the copy
                         state = inspect(writer);
                         if (refusals.isEmpty() && !isRefused(state)) {
-                            promotedAt = commit(writer, context, source, state);
-                            finish(writer, context, lease, state);
+                            promotedAt = commit(writer, parts, source, state);
+                            finish(writer, parts, lease, state);
                         }
                     }
                 }
@@ -264,26 +266,26 @@ public final class PromotionRun {
             promotedAt = null;
         } else {
             progress.accept("Finishing the promotion that began at " + mark.time() + " ...");
-            CopyContext context = newContext(mark.selection(), false);
-            try (LeaseKeeper lease = LeaseKeeper.start(context);
-                    TargetNodes writer = context.connect()) {
-                finish(writer, context, lease, state);
+            CopyParts parts = newParts(mark.selection(), false);
+            try (LeaseKeeper lease = LeaseKeeper.start(parts.targetAccess(), parts.lease(), parts.options());
+                    TargetNodes writer = parts.targetAccess().connect()) {
+                finish(writer, parts, lease, state);
             }
         }
         return new PromotionResult(
                 mark.source(), promotedAt, state.shards(), countSuspectKeys(node), 0, refusals, warnings);
     }
 
-    private Instant commit(TargetNodes writer, CopyContext context, String source, StandbyState state)
+    private Instant commit(TargetNodes writer, CopyParts parts, String source, StandbyState state)
             throws RetryLaterException, InterruptedException {
         ServerConnection node = writer.recordsConnection();
         List<ShardRecord> shards = new TargetStore(writer).readCopyRecord().shards();
         SlotAssignment assignment = SlotAssignment.read(node, keys);
         if (assignment != null) { // a killed run may have ended the assignment, and left these
-            node.call(context.lease().membership().deleteLeasesCommand(assignment));
+            node.call(parts.lease().membership().deleteLeasesCommand(assignment));
         }
         Instant now = Instant.ofEpochSecond(wallClockMillis.getAsLong() / 1_000);
-        CutOverMark mark = new CutOverMark(context.selection(), now, keys.name(), source);
+        CutOverMark mark = new CutOverMark(parts.selection(), now, keys.name(), source);
         node.callInTransaction(
                 mark.writeCommand(shards),
                 state.writeCommand(keys, mark),
@@ -291,30 +293,30 @@ public final class PromotionRun {
         return now;
     }
 
-    private void finish(TargetNodes writer, CopyContext context, LeaseKeeper lease, StandbyState state)
+    private void finish(TargetNodes writer, CopyParts parts, LeaseKeeper lease, StandbyState state)
             throws RetryLaterException, InterruptedException {
         // A failover that lost the mark would let sync resume with expiry times that it does not expect.
-        ReplicaWait.create(writer, context).await();
+        ReplicaWait.create(writer).await();
         if (state.pending() == Pending.EXPIRY_TIMES) {
-            restoreExpiryTimes(writer, context);
+            restoreExpiryTimes(writer, parts);
         }
-        new ValueWriter(writer, context).removeLeftovers(slot -> true);
-        MetadataCleanup.run(writer, context, lease);
+        new ValueWriter(writer, parts.targetAccess(), parts.options(), parts.warnings()).removeLeftovers(slot -> true);
+        MetadataCleanup.run(writer, parts.targetAccess(), parts.lease(), parts.options(), lease);
         writer.recordsConnection().call(StandbyState.finishCommand(keys));
     }
 
-    private void restoreExpiryTimes(TargetNodes writer, CopyContext context)
+    private void restoreExpiryTimes(TargetNodes writer, CopyParts parts)
             throws RetryLaterException, InterruptedException {
         progress.accept("Restoring the original TTLs, which sync extended while catching up with the source ...");
         long[] scanned = {0};
-        TargetKeyScan scan = new TargetSweep(writer, SlotSets.all(), context.selection())
+        TargetKeyScan scan = new TargetSweep(writer, SlotSets.all(), parts.selection())
                 .expiryScan((database, key, millis) -> {
                     scanned[0]++;
                     return TargetSweep.withoutGrace(database, key, millis);
                 });
         long lastReportNanos = nanoClock.getAsLong();
         while (scan.scanNextPage()) {
-            context.lease().throwIfLost();
+            parts.lease().throwIfLost();
             if (nanoClock.getAsLong() - lastReportNanos > REPORT_INTERVAL.toNanos()) {
                 lastReportNanos = nanoClock.getAsLong();
                 progress.accept(String.format(Locale.ROOT, "%,d keys processed ...", scanned[0]));
@@ -341,12 +343,12 @@ public final class PromotionRun {
                 : String.join(", ", servers);
     }
 
-    private CopyContext newContext(KeySelection selection, boolean takesOver) {
+    private CopyParts newParts(KeySelection selection, boolean takesOver) {
         CopyOptions copyOptions = new CopyOptions().with(next -> {
             next.selection = new KeySelection(selection.databases(), selection.filter(), selection.mapping(), keys);
             next.promotes = takesOver;
             next.allowsUnfencedTarget = true; // the copy has been accepted, and only its end is left
         });
-        return new CopyContext(target, "", copyOptions, progress, nanoClock, wallClockMillis);
+        return CopyParts.create(target, "", copyOptions, progress, new Clocks(nanoClock, wallClockMillis));
     }
 }

@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.copy.promotion;
 
 import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.SpoolReplay;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyRecord;
 import dev.lockstep.sync.internal.transfer.state.SlotAssignment;
 import dev.lockstep.topology.SlotRange;
@@ -67,15 +67,15 @@ final class SpoolReplayStep implements AutoCloseable {
     /**
      * Returns the refusals.
      *
-     * @param context holds the lease
+     * @param parts holds the lease
      * @param node the owner of slot 0
      */
-    List<String> apply(CopyContext context, ServerConnection node, boolean acceptsIncomplete, Consumer<String> progress)
+    List<String> apply(CopyParts parts, ServerConnection node, boolean acceptsIncomplete, Consumer<String> progress)
             throws RetryLaterException, InterruptedException {
         if (!hasSpools) {
             return List.of();
         }
-        SpoolReplay.Result result = replay.apply(context, SlotAssignment.read(node, context.metadataKeys()), progress);
+        SpoolReplay.Result result = replay.apply(parts, SlotAssignment.read(node, parts.metadataKeys()), progress);
         unappliedBytes = result.unappliedBytes();
         return result.problem().isEmpty() || acceptsIncomplete
                 ? List.of()

@@ -56,7 +56,7 @@ final class AtomicMigrationFilter {
         this.nodes = nodes;
         this.recordWriter = recordWriter;
         this.importLog = coverage.importLog(session.shardNumber());
-        this.selection = session.context().selection();
+        this.selection = session.parts().selection();
         this.imports = new OpenImports(
                 recordWriter.record().imports(), recordWriter.record().database());
         this.importReplicationId = recordWriter.record().replicationId();

@@ -10,12 +10,13 @@ import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.sync.internal.copy.psync.LiveDecision.Stage;
 import dev.lockstep.sync.internal.copy.psync.LiveDecision.Step;
 import dev.lockstep.sync.internal.transfer.apply.ApplyPlanner;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.sync.internal.transfer.target.ExpiryGrace;
 import dev.lockstep.sync.internal.transfer.target.MemoryBudget;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetSweep;
 import java.time.Duration;
 import java.util.BitSet;
@@ -24,6 +25,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -69,7 +71,9 @@ final class CatchUp implements StreamApplier.Inspector {
     /** Null if the source is not a cluster. */
     private final @Nullable SlotMigrationCoordinator migrations;
 
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final Clocks clocks;
+    private final Consumer<String> warnings;
     /** When the copy fell behind; null after a full copy. */
     private @Nullable Long behindSinceNanos;
     /**
@@ -109,8 +113,10 @@ final class CatchUp implements StreamApplier.Inspector {
         this.lateWrites = lateWrites;
         this.expiringKeys = expiringKeys;
         this.generation = generation;
-        this.context = session.context();
-        this.lastWriteNanos = context.nowNanos();
+        this.targetAccess = session.parts().targetAccess();
+        this.clocks = session.parts().clocks();
+        this.warnings = session.parts().warnings();
+        this.lastWriteNanos = clocks.nowNanos();
         if (recordWriter.phase() == ShardRecord.Phase.CATCH_UP) {
             planner.delayExpiry(true); // every time since the full copy has grace
         } else {
@@ -124,7 +130,7 @@ final class CatchUp implements StreamApplier.Inspector {
         planner.delayExpiry(true);
         transitionTo(Stage.DELAYING);
         restoreTask = null;
-        behindSinceNanos = context.nowNanos();
+        behindSinceNanos = clocks.nowNanos();
     }
 
     /** Called with each batch of units (commands or transactions) before it is applied to the target. */
@@ -157,7 +163,7 @@ final class CatchUp implements StreamApplier.Inspector {
 
     /** Must precede each write that may have grace. */
     private void beforeWrite() throws RetryLaterException, InterruptedException {
-        lastWriteNanos = context.nowNanos();
+        lastWriteNanos = clocks.nowNanos();
         hasRestoredWhileSilent = false;
         if (stage == Stage.DELAYING) {
             restoreTask = null; // the source is back
@@ -170,7 +176,7 @@ final class CatchUp implements StreamApplier.Inspector {
     private void listWithGrace(DatabaseKey key) {
         long maxKeys = Math.min(
                 MAX_LISTED_KEYS,
-                context.memory().bytesPerShard(MemoryBudget.Use.GRACED_KEYS) / MemoryBudget.LISTED_KEY_BYTES);
+                targetAccess.memory().bytesPerShard(MemoryBudget.Use.GRACED_KEYS) / MemoryBudget.LISTED_KEY_BYTES);
         if (keysWithGrace != null && keysWithGrace.add(key) && keysWithGrace.size() > maxKeys) {
             keysWithGrace = null;
         }
@@ -187,7 +193,7 @@ final class CatchUp implements StreamApplier.Inspector {
         }
 
         for (DatabaseKey key : CommandExpiry.keysGivenExpiry(args, database)) {
-            if (context.selection().selectsUserKey(key) && key.database() < context.databaseCount()) {
+            if (targetAccess.selection().selectsUserKey(key) && key.database() < targetAccess.databaseCount()) {
                 if (stage == Stage.RESTORING) {
                     renamedKeys.add(key);
                 }
@@ -292,12 +298,11 @@ final class CatchUp implements StreamApplier.Inspector {
     void onRepairsPostponed(int keyCount) {
         boolean isSilent = isSourceSilent();
         if (isSilent && !hasWarnedOfRepairs) {
-            context.warnings()
-                    .accept("Source shard " + session.progress().shard()
-                            + " is not responding, so sync cannot re-read keys that may be missing or incomplete on"
-                            + " the target (" + keyCount
-                            + " in total). List them on the target with SMEMBERS '"
-                            + context.metadataKeys().suspectKeysKey() + "'");
+            warnings.accept("Source shard " + session.progress().shard()
+                    + " is not responding, so sync cannot re-read keys that may be missing or incomplete on"
+                    + " the target (" + keyCount
+                    + " in total). List them on the target with SMEMBERS '"
+                    + targetAccess.metadataKeys().suspectKeysKey() + "'");
         }
         hasWarnedOfRepairs = isSilent;
     }
@@ -311,7 +316,7 @@ final class CatchUp implements StreamApplier.Inspector {
                 && recordWriter.phase() == ShardRecord.Phase.BEHIND
                 && !hasRestoredWhileSilent
                 && (hasStreamEnded
-                        || (context.nowNanos() - lastWriteNanos > SOURCE_SILENCE.toNanos() && isSourceSilent()));
+                        || (clocks.nowNanos() - lastWriteNanos > SOURCE_SILENCE.toNanos() && isSourceSilent()));
     }
 
     private boolean hasReachedSource(StreamApplier applier) {
@@ -374,7 +379,7 @@ final class CatchUp implements StreamApplier.Inspector {
         }
         long restoredMillis = TargetSweep.withoutGrace(database, key, expireAtMillis);
         if (restoredMillis >= 0 && migrations != null) {
-            int slot = context.selection().sourceSlot(key);
+            int slot = targetAccess.selection().sourceSlot(key);
             if (!migrations.isOnlyWriterOf(slot)) {
                 skippedSlots.set(slot);
                 return -1;

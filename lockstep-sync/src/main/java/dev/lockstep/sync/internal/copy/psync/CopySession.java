@@ -4,9 +4,9 @@ import dev.lockstep.format.internal.failure.DivergenceException;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.rdb.RdbDamageException;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.ShardProgress;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyMetadata;
 import dev.lockstep.sync.internal.transfer.state.EvictionDetector;
 import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
@@ -40,7 +40,7 @@ record CopySession(
         int shardNumber,
         ShardReceiver source,
         SourceReader reader,
-        CopyContext context,
+        CopyParts parts,
         TargetNodes primaries,
         TargetStore store,
         ReplicaWait replicaWait,
@@ -52,16 +52,16 @@ record CopySession(
             int shardNumber,
             ShardReceiver source,
             SourceReader reader,
-            CopyContext context,
+            CopyParts parts,
             TargetNodes primaries,
             Supplier<BitSet> slots,
             ShardProgress progress)
             throws RetryLaterException, InterruptedException {
         TargetStore store = new TargetStore(primaries);
-        ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+        ReplicaWait replicaWait = ReplicaWait.create(primaries);
         EvictionDetector evictions = new EvictionDetector(primaries, new CopyMetadata(store, shardNumber));
         return new CopySession(
-                shardNumber, source, reader, context, primaries, store, replicaWait, evictions, slots, progress);
+                shardNumber, source, reader, parts, primaries, store, replicaWait, evictions, slots, progress);
     }
 
     Latencies latencies() {
@@ -70,11 +70,11 @@ record CopySession(
 
     /** A scan of the target's keys in the shard's current slots. */
     TargetSweep sweep() {
-        return new TargetSweep(primaries, slots.get(), context.selection());
+        return new TargetSweep(primaries, slots.get(), parts.selection());
     }
 
     SourceLossGuard lossGuard() {
-        return new SourceLossGuard(context, store, shardNumber);
+        return new SourceLossGuard(parts.options(), parts.clocks(), store, shardNumber);
     }
 
     /**
@@ -121,7 +121,7 @@ record CopySession(
      * damaged snapshot a {@code DivergenceException}, which causes a new full copy, and otherwise the cause.
      */
     RuntimeException discardSnapshot(Generation generation, OperatorNeededException cause) throws RetryLaterException {
-        context.lease().throwIfLost();
+        parts.lease().throwIfLost();
         String text = String.valueOf(cause.getMessage());
         source.abandon(generation, text);
         return cause.getCause() instanceof RdbDamageException
@@ -136,12 +136,12 @@ record CopySession(
      * @param generation the generation being copied; null if that is not known yet
      */
     void checkHealth(@Nullable Generation generation) throws RetryLaterException {
-        context.lease().throwIfLost();
+        parts.lease().throwIfLost();
         primaries.throwIfFailed();
         if (generation != null) {
             source.requireCurrent(generation);
         }
-        evictions.poll(context.nowNanos());
-        store.pollCanaries(context.nowNanos());
+        evictions.poll(parts.nowNanos());
+        store.pollCanaries(parts.nowNanos());
     }
 }

@@ -5,8 +5,8 @@ import dev.lockstep.format.internal.command.ReplicatedCommand;
 import dev.lockstep.format.internal.command.ReplicationUnit;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.transfer.spool.KeyList;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -58,11 +58,11 @@ final class ExpiringKeys implements AutoCloseable {
     }
 
     private void addIfOwned(DatabaseKey key) {
-        CopyContext context = session.context();
+        CopyParts parts = session.parts();
         // A key that is being imported is still left to the old owner of its slot.
-        if (context.selection().selectsUserKey(key)
-                && key.database() < context.databaseCount()
-                && slots.get(context.selection().sourceSlot(key.bytes()))
+        if (parts.selection().selectsUserKey(key)
+                && key.database() < parts.targetAccess().databaseCount()
+                && slots.get(parts.selection().sourceSlot(key.bytes()))
                 && recent.add(key)) {
             list.add(key);
             if (recent.size() > MAX_RECENT_KEYS) {

@@ -38,7 +38,7 @@ final class FlushGuard {
         this.generation = generation;
         this.abandonment = abandonment;
         this.shard = shard;
-        this.selection = session.context().selection().withoutMapping();
+        this.selection = session.parts().selection().withoutMapping();
         this.isStandalone = session.reader().deployment().mode() == Deployment.Mode.STANDALONE;
     }
 

@@ -10,7 +10,7 @@ import dev.lockstep.sync.internal.transfer.apply.SnapshotInspector;
 import dev.lockstep.sync.internal.transfer.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
 import dev.lockstep.sync.internal.transfer.spool.SnapshotFile;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.FileText;
 import dev.lockstep.topology.internal.KeySlot;
@@ -39,7 +39,7 @@ final class IncomingKeys {
     private final Start start;
     private final PrimaryTimeline timeline;
     private final IntPredicate isWanted;
-    private final CopyContext context;
+
     private final CommandStream stream;
     private final int maxKeys = KeyHashSet.maxKeysForHeap(Runtime.getRuntime().maxMemory());
 
@@ -55,13 +55,13 @@ final class IncomingKeys {
      * @param timeline of the other shard's primary
      * @param isWanted tests a slot
      */
-    IncomingKeys(Start start, PrimaryTimeline timeline, IntPredicate isWanted, CopyContext context) {
+    IncomingKeys(Start start, PrimaryTimeline timeline, IntPredicate isWanted) {
         this.start = start;
         this.timeline = timeline;
         this.isWanted = isWanted;
-        this.context = context;
-        this.older = context.newKeySet();
-        this.newer = context.newKeySet();
+
+        this.older = KeyHashes.newSet();
+        this.newer = KeyHashes.newSet();
         this.offset = start.offset;
         this.stream =
                 new CommandStream(start.generation.stream(), offset, start.database, CommandStream.MAX_BULK_BYTES);
@@ -110,7 +110,7 @@ final class IncomingKeys {
         if (isWanted.test(KeySlot.of(name))) {
             if (newer.size() >= maxKeys) {
                 older = newer;
-                newer = context.newKeySet();
+                newer = KeyHashes.newSet();
             }
             newer.add(database, name);
         }

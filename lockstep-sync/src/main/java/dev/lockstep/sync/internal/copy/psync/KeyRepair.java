@@ -3,10 +3,10 @@ package dev.lockstep.sync.internal.copy.psync;
 import dev.lockstep.format.internal.failure.DivergenceException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.transfer.apply.ValueWriter;
 import dev.lockstep.sync.internal.transfer.proof.KeyChangeNotifier;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -56,7 +56,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     private final SourceReader source;
     private final ShardRecordWriter recordWriter;
     private final @Nullable SlotMigrationCoordinator migrations;
-    private final CopyContext context;
+    private final CopyParts parts;
     private final CopySession session;
     /** Applies the stream to the target. {@code holdAfter} pauses it at an offset, and {@code Long.MAX_VALUE} releases it. */
     private final StreamApplier applier;
@@ -98,10 +98,10 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         this.migrations = migrations;
         this.store = session.suspectKeyStore();
         this.source = session.reader();
-        this.context = session.context();
-        this.writer = new ValueWriter(session.primaries(), context);
-        this.translator = new KeyTranslator(source, context.selection());
-        this.batchStartNanos = context.nowNanos() - READ_INTERVAL_NANOS;
+        this.parts = session.parts();
+        this.writer = new ValueWriter(session.primaries(), parts.targetAccess(), parts.options(), parts.warnings());
+        this.translator = new KeyTranslator(source, parts.selection());
+        this.batchStartNanos = parts.nowNanos() - READ_INTERVAL_NANOS;
         this.lastPersistNanos = batchStartNanos;
         this.lastPromptReplyNanos = batchStartNanos;
     }
@@ -131,9 +131,9 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         if (pendingValues.isEmpty()) {
             int batchSize = latencies.total().scaleBatchSize(BATCH_KEYS);
             // Add the keys that the final comparison of source and target wants copied again.
-            context.repairRequests()
+            parts.repairRequests()
                     .take(this::hasSlot, suspectKeys.spareCapacity(batchSize))
-                    .forEach(key -> suspectKeys.add(context.selection().toTargetKey(key)));
+                    .forEach(key -> suspectKeys.add(parts.selection().toTargetKey(key)));
             // With high latency, pause for as long as a batch takes, unless the source is idle. Otherwise the stream
             // would always be held.
             long pauseMillis = applier.appliedOffset() < generation.endOffset()
@@ -142,20 +142,20 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             if (canAffordRead()
                     && mayRead
                     && !suspectKeys.isEmpty()
-                    && context.nowNanos() - batchStartNanos
+                    && parts.nowNanos() - batchStartNanos
                             >= READ_INTERVAL_NANOS + TimeUnit.MILLISECONDS.toNanos(pauseMillis)) {
                 readValues(suspectKeys.oldest(batchSize));
-                readNanos = context.nowNanos() - batchStartNanos;
+                readNanos = parts.nowNanos() - batchStartNanos;
             }
         } else if (applier.hasPassed(holdOffset)) {
             applier.drain();
             completeBatch(generation);
-        } else if (context.nowNanos() - batchStartNanos
-                > context.timeout().plusMillis(lagMillis).toNanos()) {
+        } else if (parts.nowNanos() - batchStartNanos
+                > parts.targetAccess().timeout().plusMillis(lagMillis).toNanos()) {
             discardValues("sync did not catch up with the source's replication offset in time");
         }
         if (!repaired.isEmpty()
-                && context.nowNanos() - lastPersistNanos
+                && parts.nowNanos() - lastPersistNanos
                         >= TimeUnit.MILLISECONDS.toNanos(4 * latencies.allowanceMillis())) {
             persistRepairs();
         }
@@ -168,11 +168,11 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     private boolean canAffordRead() {
         long delayMillis = session.source().timeline().replyDelayMillis();
         if (delayMillis == 0) {
-            lastPromptReplyNanos = context.nowNanos();
+            lastPromptReplyNanos = parts.nowNanos();
             return true;
         }
-        return context.nowNanos() - lastPromptReplyNanos > SLOW_LINK_WAIT_NANOS
-                && delayMillis < context.timeout().toMillis() / 4;
+        return parts.nowNanos() - lastPromptReplyNanos > SLOW_LINK_WAIT_NANOS
+                && delayMillis < parts.targetAccess().timeout().toMillis() / 4;
     }
 
     /** Whether this shard's stream currently carries the writes of the slot. */
@@ -181,11 +181,11 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
     }
 
     private void readValues(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        batchStartNanos = context.nowNanos();
+        batchStartNanos = parts.nowNanos();
         List<DatabaseKey> toRead = new ArrayList<>();
         List<DatabaseKey> needNoRepair = new ArrayList<>();
         for (DatabaseKey key : keys) {
-            if (hasSlot(context.selection().sourceSlot(key.bytes()))) {
+            if (hasSlot(parts.selection().sourceSlot(key.bytes()))) {
                 toRead.add(key);
             } else {
                 needNoRepair.add(key); // its new shard's copy has written it again, or repairs it
@@ -195,8 +195,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         // keys stay suspect.
         if (migrations != null && !needNoRepair.isEmpty()) {
             BitSet ownedOrImporting = migrations.takeover().readOwnView().ownedOrImporting();
-            needNoRepair.removeIf(
-                    key -> ownedOrImporting.get(context.selection().sourceSlot(key.bytes())));
+            needNoRepair.removeIf(key -> ownedOrImporting.get(parts.selection().sourceSlot(key.bytes())));
         }
         Set<DatabaseKey> fieldsAlsoMissing = findHashesWithFieldsMissingAtSource(toRead);
         toRead.removeIf(fieldsAlsoMissing::contains);
@@ -289,9 +288,9 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
             discardValues("the source's replication ID has changed");
             return;
         }
-        long writeStartNanos = context.nowNanos();
+        long writeStartNanos = parts.nowNanos();
         writeValues(batch);
-        long busyMillis = TimeUnit.NANOSECONDS.toMillis(readNanos + context.nowNanos() - writeStartNanos);
+        long busyMillis = TimeUnit.NANOSECONDS.toMillis(readNanos + parts.nowNanos() - writeStartNanos);
         if (busyMillis > LiveDecision.maxLiveLagMillis(session.latencies())
                 && batch.stream().anyMatch(value -> value.expireAtMillis() >= 0)) {
             slowBatchEndOffset = generation.endOffset();
@@ -315,7 +314,7 @@ final class KeyRepair implements KeyChangeNotifier.Listener {
         recordWriter.write(recordWriter.record().withRepairCounted());
         store.remove(repaired);
         repaired.clear();
-        lastPersistNanos = context.nowNanos();
+        lastPersistNanos = parts.nowNanos();
     }
 
     private void writeValues(List<SourceReader.Value> batch) throws RetryLaterException, InterruptedException {

@@ -9,12 +9,13 @@ import dev.lockstep.format.internal.command.ReplicatedCommand;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.transfer.apply.TargetCommand;
 import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.source.PrimaryTimeline;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import dev.lockstep.sync.internal.transfer.target.MemoryBudget;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -77,15 +78,17 @@ final class LateWriteDetector {
 
     /** Starts with a target in which no key can expire, as after a full copy. Otherwise call {@link #invalidate}. */
     LateWriteDetector(CopySession session, SuspectKeys suspectKeys) throws RetryLaterException, InterruptedException {
-        CopyContext context = session.context();
+        CopyParts parts = session.parts();
 
         this.session = session;
-        this.clock = new TargetClock(session.primaries(), context);
+        this.clock = new TargetClock(session.primaries(), parts.clocks());
         this.expiries = new TargetExpiries(session, clock);
         this.fieldExpiries = new FieldExpiries(
-                context.newHash(), () -> context.memory().bytesPerShard(MemoryBudget.Use.FIELD_EXPIRY_TIMES));
+                KeyHashes.newHasher(),
+                () -> parts.targetAccess().memory().bytesPerShard(MemoryBudget.Use.FIELD_EXPIRY_TIMES));
         this.repairs = new LateWriteRepairs(session, suspectKeys);
-        this.missingKeys = new ExpiryTable(() -> context.memory().bytesPerShard(MemoryBudget.Use.MISSING_KEYS));
+        this.missingKeys =
+                new ExpiryTable(() -> parts.targetAccess().memory().bytesPerShard(MemoryBudget.Use.MISSING_KEYS));
     }
 
     TargetExpiries expiries() {

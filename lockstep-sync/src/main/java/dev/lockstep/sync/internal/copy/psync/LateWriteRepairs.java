@@ -25,7 +25,7 @@ final class LateWriteRepairs {
         this.session = session;
         this.suspectKeys = suspectKeys;
 
-        this.nextReadNanos = session.context().nowNanos();
+        this.nextReadNanos = session.parts().nowNanos();
     }
 
     /** Marks one key of a command, and the keys that the command writes. */
@@ -47,11 +47,11 @@ final class LateWriteRepairs {
     }
 
     private boolean canRead(DatabaseKey key) throws InterruptedException {
-        KeySelection selection = session.context().selection();
+        KeySelection selection = session.parts().selection();
         // The test holds up the stream, so it is skipped while the link is slow.
         if (!hasTestedRead
                 && session.source().timeline().replyDelayMillis() == 0
-                && session.context().nowNanos() - nextReadNanos >= 0
+                && session.parts().nowNanos() - nextReadNanos >= 0
                 && selection.selectsUserKey(key)) {
             hasTestedRead = true;
             try {
@@ -60,7 +60,7 @@ final class LateWriteRepairs {
                 canReadSource = false;
             } catch (RetryLaterException e) {
                 hasTestedRead = false;
-                nextReadNanos = session.context().nowNanos() + READ_RETRY_NANOS;
+                nextReadNanos = session.parts().nowNanos() + READ_RETRY_NANOS;
             } catch (SourceReader.ValueTooLargeException e) {
                 // the repair handles it
             }

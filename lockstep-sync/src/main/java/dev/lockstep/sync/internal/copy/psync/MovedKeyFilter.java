@@ -9,6 +9,7 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.transfer.source.PrimaryPolls;
 import dev.lockstep.sync.internal.transfer.source.SlotHistory;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
+import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Position;
 import java.io.IOException;
@@ -84,7 +85,7 @@ final class MovedKeyFilter {
         this.suspectKeys = suspectKeys;
         this.polls = session.source().polls();
         this.hasUnmarkedCleanups = hasUnmarkedCleanups;
-        this.reusedKeys = new ReusedKeys(generation, polls.slots(), session.context()::newKeySet);
+        this.reusedKeys = new ReusedKeys(generation, polls.slots(), KeyHashes::newSet);
     }
 
     /**
@@ -243,8 +244,7 @@ final class MovedKeyFilter {
                     start,
                     theirPolls.timeline(),
                     slot -> coverage.holder(slot) == session.shardNumber()
-                            && !coverage.isReplacedBySnapshot(shard, slot),
-                    session.context());
+                            && !coverage.isReplacedBySnapshot(shard, slot));
             incomingByShard.put(shard, incoming);
         }
         return incoming;
@@ -253,7 +253,7 @@ final class MovedKeyFilter {
     /** Returns the keys that were removed from a unit, under their target names. */
     List<DatabaseKey> takeKeptKeys(ReplicationUnit unit) {
         List<DatabaseKey> kept = keptKeys.isEmpty() ? null : keptKeys.remove(unit.endOffset());
-        KeySelection selection = session.context().selection();
+        KeySelection selection = session.parts().selection();
         return kept == null
                 ? List.of()
                 : kept.stream()

@@ -4,6 +4,7 @@ import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.copier.CopyEvents;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.CopyThread;
 import dev.lockstep.sync.internal.copy.copier.ShardProgress;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier;
@@ -14,7 +15,6 @@ import dev.lockstep.sync.internal.transfer.source.PrimaryPolls;
 import dev.lockstep.sync.internal.transfer.source.PsyncSourceFactory;
 import dev.lockstep.sync.internal.transfer.spool.Spool;
 import dev.lockstep.sync.internal.transfer.spool.SpoolLimits;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Shard;
@@ -42,7 +42,7 @@ public final class PsyncCopier implements SourceCopier {
     /** Detects that the application has moved to another primary than the one being copied. */
     private final AbandonmentWatcher abandonment;
 
-    private final CopyContext context;
+    private final CopyParts parts;
     private final CopyEvents events;
     private final PsyncSourceFactory psync;
     private final Path spoolRoot;
@@ -62,16 +62,19 @@ public final class PsyncCopier implements SourceCopier {
     /** Later shards get higher numbers, so that none reuses the stored state of another. */
     private volatile int maxShardNumber;
 
-    public PsyncCopier(ServerAccess source, AbandonmentWatcher abandonment, CopyContext context, CopyEvents events) {
+    public PsyncCopier(ServerAccess source, AbandonmentWatcher abandonment, CopyParts parts, CopyEvents events) {
         this.source = source;
         this.abandonment = abandonment;
-        this.context = context;
+        this.parts = parts;
         this.events = events;
         this.psync = new PsyncSourceFactory(
-                source, context.options().psyncName, context::nowNanos, context.wallClockMillis());
-        this.spoolRoot = context.options()
-                .spoolFolder(source.deployment(), context.target().deployment());
-        this.supervisor = new ShardSupervisor(this, source, context);
+                source,
+                parts.options().psyncName,
+                parts::nowNanos,
+                parts.clocks().wallMillis());
+        this.spoolRoot = parts.options()
+                .spoolFolder(source.deployment(), parts.targetAccess().servers().deployment());
+        this.supervisor = new ShardSupervisor(this, source, parts.targetAccess(), parts.options(), parts.clocks());
     }
 
     /** Starts the copies of all shards. Each resumes from its numbered progress record in the target, if it has one. */
@@ -88,7 +91,7 @@ public final class PsyncCopier implements SourceCopier {
             coverage.markOrderLost(mismatchReason);
         } else {
             throw new SyncException("The target holds a copy of a different source: " + mismatchReason
-                    + ". To start a new full copy, " + context.metadataKeys().startOverAdvice());
+                    + ". To start a new full copy, " + parts.metadataKeys().startOverAdvice());
         }
         if (source.isSharded()) {
             supervisor.start();
@@ -96,14 +99,14 @@ public final class PsyncCopier implements SourceCopier {
     }
 
     private Member member() {
-        return context.options().member;
+        return parts.options().member;
     }
 
     /** The source's shards, each with those of its slots that this process copies. */
     List<Shard> shards() {
         return member().isOnly()
                 ? source.shards()
-                : SlotPartitioner.restrictTo(context.selection().slots(), source.shards());
+                : SlotPartitioner.restrictTo(parts.selection().slots(), source.shards());
     }
 
     /** Removes all spools, and starts a full copy of each shard. No shard's copy may be running. */
@@ -144,8 +147,8 @@ public final class PsyncCopier implements SourceCopier {
                 barrier.expect(number, shard.name());
             }
         });
-        context.libraries().expectShards(numbers.shards().keySet());
-        context.memory().setShardCount(numbers.shards().size());
+        parts.libraries().expectShards(numbers.shards().keySet());
+        parts.targetAccess().memory().setShardCount(numbers.shards().size());
         numbers.shards().forEach(this::startShard);
     }
 
@@ -154,21 +157,21 @@ public final class PsyncCopier implements SourceCopier {
         int number = ShardNumbers.nextNumber(maxShardNumber, member());
         removeSpool(spoolOf(number)); // an earlier run may have given the number to another shard
         coverage.addShard(number, shard.name(), new BitSet());
-        context.memory().setShardCount(shardCopies.size() + 1);
+        parts.targetAccess().memory().setShardCount(shardCopies.size() + 1);
         startShard(number, shard);
     }
 
     private void startShard(int number, Shard shard) {
         maxShardNumber = Math.max(maxShardNumber, number);
-        Spool spool = Spool.open(spoolOf(number), SpoolLimits.of(context.options().maxSpoolBytes));
-        ShardReceiver receiver = new ShardReceiver(psync, shard.name(), spool, PrimaryPolls.empty(context::nowNanos));
+        Spool spool = Spool.open(spoolOf(number), SpoolLimits.of(parts.options().maxSpoolBytes));
+        ShardReceiver receiver = new ShardReceiver(psync, shard.name(), spool, PrimaryPolls.empty(parts::nowNanos));
         ShardCopy copy = new ShardCopy(
                 number,
                 shard.name(),
                 source,
                 abandonment,
                 receiver,
-                context,
+                parts,
                 events,
                 barrier,
                 source.isSharded() ? coverage : null);
@@ -199,7 +202,7 @@ public final class PsyncCopier implements SourceCopier {
 
     /** Waits until a shard's copy has applied this offset. Returns whether it did so in time, and its stream still covers no slot. */
     boolean awaitDrained(ShardCopy copy, long offset, long timeoutNanos) throws InterruptedException {
-        return coverage.await(Map.of(copy.number(), offset), context::nowNanos, timeoutNanos)
+        return coverage.await(Map.of(copy.number(), offset), parts::nowNanos, timeoutNanos)
                 && coverage.slots(copy.number()).isEmpty();
     }
 
@@ -232,7 +235,7 @@ public final class PsyncCopier implements SourceCopier {
                 new ArrayList<>(shardCopies.stream().map(ShardCopy::progress).toList());
         for (Shard shard : shards()) {
             if (!shard.slots().isEmpty() && !isCopying(shard)) { // it is about to be copied
-                progress.add(new ShardProgress(shard.name(), context::nowNanos, events).toLane());
+                progress.add(new ShardProgress(shard.name(), parts::nowNanos, events).toLane());
             }
         }
         return progress;
@@ -293,7 +296,7 @@ public final class PsyncCopier implements SourceCopier {
 
     /** Stops all shards' copies after the transactions in flight. */
     void stopAll() {
-        CopyThread.stopAll(shardCopies, context.timeout());
+        CopyThread.stopAll(shardCopies, parts.targetAccess().timeout());
         ShardCopy.releaseAll(shardCopies);
     }
 

@@ -6,6 +6,7 @@ import dev.lockstep.sync.Member;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.internal.copy.copier.CopyEvents;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.CopyThread;
 import dev.lockstep.sync.internal.copy.copier.DrainWait;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier.Backlog;
@@ -19,7 +20,6 @@ import dev.lockstep.sync.internal.transfer.source.PsyncSourceFactory;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
 import dev.lockstep.sync.internal.transfer.spool.Spool;
 import dev.lockstep.sync.internal.transfer.spool.SpoolLimits;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyRecord;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.sync.internal.transfer.state.SlotAssignment;
@@ -155,7 +155,7 @@ public final class PsyncSpoolReplay implements SpoolReplay {
     }
 
     @Override
-    public Result apply(CopyContext context, @Nullable SlotAssignment assignment, Consumer<String> progress)
+    public Result apply(CopyParts parts, @Nullable SlotAssignment assignment, Consumer<String> progress)
             throws RetryLaterException, InterruptedException {
         long bytes = 0;
         String problem = "";
@@ -166,7 +166,7 @@ public final class PsyncSpoolReplay implements SpoolReplay {
             if (records.stream().anyMatch(record -> spools.containsKey(record.shardNumber()))) {
                 Result result = drain(
                         records,
-                        assignment == null ? context : context.asMember(member, assignment.slotsOf(member)),
+                        assignment == null ? parts : parts.asMember(member, assignment.slotsOf(member)),
                         progress);
                 bytes += result.unappliedBytes();
                 problem = problem.isEmpty() ? result.problem() : problem;
@@ -175,7 +175,7 @@ public final class PsyncSpoolReplay implements SpoolReplay {
         return new Result(bytes, problem);
     }
 
-    private Result drain(List<ShardRecord> records, CopyContext context, Consumer<String> progress)
+    private Result drain(List<ShardRecord> records, CopyParts parts, Consumer<String> progress)
             throws RetryLaterException, InterruptedException {
         Map<String, String> versions = new LinkedHashMap<>();
         SlotCoverage coverage = new SlotCoverage();
@@ -186,8 +186,8 @@ public final class PsyncSpoolReplay implements SpoolReplay {
             coverage.addShard(
                     record.shardNumber(), nameOf(record), Objects.requireNonNull(heldSlots.get(record.shardNumber())));
         }
-        context.memory().setShardCount(records.size());
-        context.libraries().expectShards(coverage.shardNames().keySet());
+        parts.targetAccess().memory().setShardCount(records.size());
+        parts.libraries().expectShards(coverage.shardNames().keySet());
         List<ShardCopy> copies = new ArrayList<>();
         try (ServerAccess source = ServerAccess.ofLost(sourceMode(records), versions);
                 AbandonmentWatcher abandonment = AbandonmentWatcher.start(source, "sync", nanoClock)) {
@@ -205,7 +205,7 @@ public final class PsyncSpoolReplay implements SpoolReplay {
                                 source,
                                 abandonment,
                                 receiver,
-                                context,
+                                parts,
                                 new CopyEvents(SyncListener.NONE),
                                 new SnapshotCheckBarrier(),
                                 source.isSharded() ? coverage : null));
@@ -215,7 +215,7 @@ public final class PsyncSpoolReplay implements SpoolReplay {
                 Backlog left = DrainWait.await(backlogOf(copies), () -> backlogOf(copies), nanoClock, progress);
                 return new Result(left.bytes(), left.isDrained() ? "" : describeStall(copies));
             } finally {
-                CopyThread.stopAll(copies, context.timeout());
+                CopyThread.stopAll(copies, parts.targetAccess().timeout());
                 ShardCopy.releaseAll(copies);
             }
         }

@@ -7,6 +7,7 @@ import dev.lockstep.format.internal.failure.SlotsMovedException;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.copier.CopyEvents;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.CopyThread;
 import dev.lockstep.sync.internal.copy.copier.ShardProgress;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier;
@@ -16,7 +17,6 @@ import dev.lockstep.sync.internal.transfer.server.ShardNodes;
 import dev.lockstep.sync.internal.transfer.source.AbandonmentWatcher;
 import dev.lockstep.sync.internal.transfer.source.SourceNodes;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyMetadata;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.sync.internal.transfer.state.TargetStore;
@@ -61,7 +61,7 @@ final class ShardCopy extends CopyThread {
     private final AbandonmentWatcher abandonment;
 
     private final ShardReceiver receiver;
-    private final CopyContext context;
+    private final CopyParts parts;
     private final ShardProgress progress;
     private final SourceReader reader;
     /** The keys that may differ in the target, and must be copied again. */
@@ -128,7 +128,7 @@ final class ShardCopy extends CopyThread {
             ServerAccess sourceAccess,
             AbandonmentWatcher abandonment,
             ShardReceiver receiver,
-            CopyContext context,
+            CopyParts parts,
             CopyEvents events,
             SnapshotCheckBarrier barrier,
             @Nullable SlotCoverage coverage) {
@@ -138,18 +138,18 @@ final class ShardCopy extends CopyThread {
         this.sourceAccess = sourceAccess;
         this.abandonment = abandonment;
         this.receiver = receiver;
-        this.context = context;
+        this.parts = parts;
         this.barrier = barrier;
         this.coverage = coverage;
         if (coverage != null) {
             coverage.setReceiver(shardNumber, receiver);
         }
         this.suspectKeys = new SuspectKeys(
-                context.selection(), () -> context.memory().bytesPerShard(MemoryBudget.Use.SUSPECT_KEYS));
+                parts.selection(), () -> parts.targetAccess().memory().bytesPerShard(MemoryBudget.Use.SUSPECT_KEYS));
 
-        this.progress = new ShardProgress(shard, context::nowNanos, events, receiver.timeline());
-        this.reader =
-                new SourceReader(shard, newNodes(), () -> context.memory().bytesPerShard(MemoryBudget.Use.REPAIRS));
+        this.progress = new ShardProgress(shard, parts::nowNanos, events, receiver.timeline());
+        this.reader = new SourceReader(
+                shard, newNodes(), () -> parts.targetAccess().memory().bytesPerShard(MemoryBudget.Use.REPAIRS));
     }
 
     int number() {
@@ -164,8 +164,8 @@ final class ShardCopy extends CopyThread {
         return new SourceNodes(
                 sourceAccess,
                 ServerAccess.READER_CLIENT_NAME,
-                context.timeout(),
-                context.selection().assignedSlots());
+                parts.targetAccess().timeout(),
+                parts.selection().assignedSlots());
     }
 
     SyncProgress.Lane progress() {
@@ -262,16 +262,16 @@ final class ShardCopy extends CopyThread {
 
     @Override
     protected void runSession() throws RetryLaterException, InterruptedException {
-        try (TargetNodes primaries = context.connect();
+        try (TargetNodes primaries = parts.targetAccess().connect();
                 SourceNodes nodes = newNodes()) {
             CopySession session =
-                    CopySession.open(shardNumber, receiver, reader, context, primaries, this::ownedSlots, progress);
+                    CopySession.open(shardNumber, receiver, reader, parts, primaries, this::ownedSlots, progress);
             TargetStore store = session.store();
             ShardRecord record = store.readShardRecord(shardNumber);
             readSyncedTime(store);
             // A slot that moves in the target ends the session, so this sees each move that had writes.
             if (primaries.isSharded()
-                    && context.databaseCount() > 1
+                    && parts.targetAccess().databaseCount() > 1
                     && targetMixing.update(primaries.readFacts())
                     && record != null) {
                 divergenceReason.compareAndSet(
@@ -316,7 +316,7 @@ final class ShardCopy extends CopyThread {
     private void readSyncedTime(TargetStore store) throws RetryLaterException, InterruptedException {
         Instant synced = new CopyMetadata(store, shardNumber).readSyncedTime();
         if (synced != null) {
-            progress.setSyncedAgo(Duration.ofMillis(context.wallClockMillis().getAsLong() - synced.toEpochMilli()));
+            progress.setSyncedAgo(Duration.ofMillis(parts.clocks().nowMillis() - synced.toEpochMilli()));
         }
     }
 

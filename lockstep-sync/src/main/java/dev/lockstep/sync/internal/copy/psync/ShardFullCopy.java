@@ -6,6 +6,7 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.KeyHashSet;
 import dev.lockstep.format.internal.rdb.ModuleData;
 import dev.lockstep.format.internal.rdb.RdbSplitter;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.PreexistingKeys;
 import dev.lockstep.sync.internal.transfer.apply.FunctionLibraries;
 import dev.lockstep.sync.internal.transfer.apply.SharedLibraries;
@@ -16,8 +17,9 @@ import dev.lockstep.sync.internal.transfer.spool.Generation;
 import dev.lockstep.sync.internal.transfer.spool.KeyList;
 import dev.lockstep.sync.internal.transfer.spool.SnapshotFile;
 import dev.lockstep.sync.internal.transfer.spool.StreamStart;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.RandomIds;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
+import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import dev.lockstep.sync.internal.transfer.target.TargetRefusedException;
 import dev.lockstep.sync.internal.transfer.target.TargetSweep;
 import dev.lockstep.topology.SlotRange;
@@ -46,7 +48,7 @@ final class ShardFullCopy implements AutoCloseable {
 
     private final Generation generation;
     private final CopySession session;
-    private final CopyContext context;
+    private final CopyParts parts;
     private final ExpiringKeys expiringKeys;
     private PreexistingKeys.@Nullable Request preexistingRequest;
     private boolean listsExpiringKeys;
@@ -54,7 +56,7 @@ final class ShardFullCopy implements AutoCloseable {
     ShardFullCopy(CopySession session, Generation generation) {
         this.session = session;
         this.generation = generation;
-        this.context = session.context();
+        this.parts = session.parts();
         this.expiringKeys = new ExpiringKeys(session, generation.newKeyList("expiring"));
     }
 
@@ -63,20 +65,20 @@ final class ShardFullCopy implements AutoCloseable {
      * one scan of the target serves them all.
      */
     void requestPreexistingKeys() {
-        preexistingRequest = context.preexistingKeys().request(session.slots().get(), generation.newKeyList("former"));
+        preexistingRequest = parts.preexistingKeys().request(session.slots().get(), generation.newKeyList("former"));
     }
 
     /** Records in the target that a new full copy has begun. The snapshot must have passed the {@link SnapshotChecks}. */
     void begin(ShardRecordWriter recordWriter, SuspectKeys suspectKeys)
             throws RetryLaterException, InterruptedException, IOException {
         // With --existing wipe, the target is emptied only now, just before the first write.
-        context.pendingWipe().runIfPending(session.primaries());
+        parts.pendingWipe().runIfPending(session.primaries());
         session.evictions().recordBaseline();
         StreamStart origin = generation.origin();
         // The zeros are the stream's selected database, the position in the snapshot, and the count of key repairs.
         ShardRecord initialRecord = new ShardRecord(
                 session.shardNumber(),
-                context.newCopyId(),
+                RandomIds.next(),
                 ShardRecord.Phase.COPY,
                 origin.replicationId(),
                 origin.offset(),
@@ -113,32 +115,36 @@ final class ShardFullCopy implements AutoCloseable {
                     "Internal error: the snapshot was discarded before it was copied to" + " the target");
         }
         // Delete the partly built large values of an earlier attempt.
-        new ValueWriter(session.primaries(), context)
+        new ValueWriter(session.primaries(), parts.targetAccess(), parts.options(), parts.warnings())
                 .removeLeftovers(session.slots().get()::get);
         SnapshotCopier copier = new SnapshotCopier(
                 snapshot,
                 session.primaries(),
-                context.targetFormat(),
-                context.databaseCount(),
-                context.selection(),
-                context.allowedLosses(),
-                context.warnings());
-        TargetSweep sweep = new TargetSweep(session.primaries(), sweptSlots, context.selection());
+                parts.targetAccess().format(),
+                parts.targetAccess().databaseCount(),
+                parts.selection(),
+                parts.options().allowedLosses,
+                parts.warnings());
+        TargetSweep sweep = new TargetSweep(session.primaries(), sweptSlots, parts.selection());
         KeyList preexisting = preexistingKeys(sweptSlots);
         // An empty target will have no keys to remove.
         boolean isTargetEmpty =
                 (preexisting != null && preexisting.isComplete()) ? preexisting.isEmpty() : sweep.isKnownEmpty();
-        copier.setLargeValueLocks(context::largeValueLock);
+        copier.setLargeValueLocks(parts.targetAccess()::largeValueLock);
         copier.setMayOverwrite(!isTargetEmpty);
         // List the expiring keys only if exactly the shard's current slots are copied. A source that is not a cluster
         // (ownSlots is null) needs no list: one scan of the target finds its expiring keys.
         listsExpiringKeys = session.slots().get().equals(ownSlots);
         Observer observer = new Observer(
-                copier, snapshot, recordWriter, ownSlots, isTargetEmpty ? null : context.newBoundedKeySet());
+                copier,
+                snapshot,
+                recordWriter,
+                ownSlots,
+                isTargetEmpty
+                        ? null
+                        : KeyHashes.newBoundedSet(parts.targetAccess().memory()));
         copyFrom(copier, snapshot, record.snapshotPosition(), observer);
-        copier.facts()
-                .skippedModuleTypes()
-                .forEach(type -> context.warnings().accept(ModuleData.notCopiedWarning(type)));
+        copier.facts().skippedModuleTypes().forEach(type -> parts.warnings().accept(ModuleData.notCopiedWarning(type)));
         session.progress().onSnapshotProgress(snapshot.length(), snapshot.length(), copier.keysRead());
         KeyHashSet snapshotKeys = observer.snapshotKeys;
         if (snapshotKeys != null) {
@@ -154,8 +160,8 @@ final class ShardFullCopy implements AutoCloseable {
         }
         // Remove the target's function libraries that no shard has, unless others may have loaded them: another
         // application, another copy, or another process (member) of this copy.
-        if (!context.selection().sharesTarget() && context.options().member.isOnly()) {
-            context.libraries()
+        if (!parts.selection().sharesTarget() && parts.options().member.isOnly()) {
+            parts.libraries()
                     .onSnapshotCopied(
                             session.shardNumber(),
                             observer.libraries,
@@ -224,7 +230,7 @@ final class ShardFullCopy implements AutoCloseable {
         private final @Nullable BitSet ownSlots;
         private final @Nullable KeyHashSet snapshotKeys;
         private final Set<@Nullable String> libraries = new HashSet<>();
-        private long lastCheckpointNanos = context.nowNanos();
+        private long lastCheckpointNanos = parts.nowNanos();
         private long reportedBytes;
 
         Observer(
@@ -244,7 +250,7 @@ final class ShardFullCopy implements AutoCloseable {
         public boolean acceptKey(int database, ByteBuffer key) {
             boolean isCopied = collect(database, key.duplicate());
             if (isCopied && listsExpiringKeys && copier.currentKeyExpires()) {
-                DatabaseKey atTarget = context.selection().toTargetKey(new DatabaseKey(database, key));
+                DatabaseKey atTarget = parts.selection().toTargetKey(new DatabaseKey(database, key));
                 if (!atTarget.isMetadataKey()) {
                     expiringKeys.add(atTarget);
                 }
@@ -257,7 +263,7 @@ final class ShardFullCopy implements AutoCloseable {
             // Leftover keys of a slot that the shard does not own are not its data.
             boolean isInOwnSlot = ownSlots == null || ownSlots.get(KeySlot.of(key));
             if (isInOwnSlot && snapshotKeys != null) {
-                DatabaseKey atTarget = context.selection().toTargetKey(new DatabaseKey(database, key));
+                DatabaseKey atTarget = parts.selection().toTargetKey(new DatabaseKey(database, key));
                 snapshotKeys.add(atTarget.database(), atTarget.name());
             }
             return isInOwnSlot;
@@ -293,9 +299,9 @@ final class ShardFullCopy implements AutoCloseable {
         public void onAcknowledged(long position) throws RetryLaterException, InterruptedException {
             session.checkHealth(generation);
             report(position);
-            if (context.nowNanos() - lastCheckpointNanos > CHECKPOINT_INTERVAL_NANOS) {
+            if (parts.nowNanos() - lastCheckpointNanos > CHECKPOINT_INTERVAL_NANOS) {
                 recordWriter.writeDurably(recordWriter.record().withSnapshotPosition(position));
-                lastCheckpointNanos = context.nowNanos();
+                lastCheckpointNanos = parts.nowNanos();
             }
         }
     }

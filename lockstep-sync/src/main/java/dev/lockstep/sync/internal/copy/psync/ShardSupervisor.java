@@ -2,11 +2,13 @@ package dev.lockstep.sync.internal.copy.psync;
 
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.SlotView;
 import dev.lockstep.sync.internal.transfer.source.SourceNodes;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.TargetStore;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Shard;
@@ -35,20 +37,22 @@ final class ShardSupervisor {
 
     private final PsyncCopier copier;
     private final ServerAccess source;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final CopyOptions options;
+    private final Clocks clocks;
     private final SourceNodes nodes;
     private final Thread thread;
     private volatile @Nullable RuntimeException failure;
 
-    ShardSupervisor(PsyncCopier copier, ServerAccess source, CopyContext context) {
+    ShardSupervisor(
+            PsyncCopier copier, ServerAccess source, TargetAccess targetAccess, CopyOptions options, Clocks clocks) {
         this.source = source;
         this.copier = copier;
-        this.context = context;
+        this.targetAccess = targetAccess;
+        this.options = options;
+        this.clocks = clocks;
         this.nodes = new SourceNodes(
-                source,
-                ServerAccess.READER_CLIENT_NAME,
-                context.timeout(),
-                context.selection().assignedSlots());
+                source, ServerAccess.READER_CLIENT_NAME, targetAccess.timeout(), options.selection.assignedSlots());
         this.thread = new Thread(this::watch, "lockstep-source-watch");
         thread.setDaemon(true);
     }
@@ -89,7 +93,7 @@ final class ShardSupervisor {
         }
         // Finding a shard that only imports slots takes a query to that shard. A sole process always queries. A member
         // copies only a few shards, so it queries the others only while one of its own slots is migrating.
-        boolean mayBeImporting = context.options().member.isOnly();
+        boolean mayBeImporting = options.member.isOnly();
         for (Shard shard : shards) {
             mayBeImporting = mayBeImporting || (!shard.slots().isEmpty() && hasMovingSlots(shard));
         }
@@ -121,7 +125,7 @@ final class ShardSupervisor {
 
     /** Whether the shard has none of this member's slots any more, and all its writes have been applied to the target. */
     private boolean hasOnlyOtherMembersSlots(ShardCopy copy) throws InterruptedException {
-        SourceNodes.SlotsAtPosition view = context.options().member.isOnly() ? null : readSlots(copy.shard());
+        SourceNodes.SlotsAtPosition view = options.member.isOnly() ? null : readSlots(copy.shard());
         return view != null
                 && view.slots().ownedOrImporting().isEmpty()
                 && copier.awaitDrained(copy, view.position().offset(), TimeUnit.MILLISECONDS.toNanos(POLL_MILLIS));
@@ -133,7 +137,7 @@ final class ShardSupervisor {
             if (source.shard(copy.shard()) != null && !hasOnlyOtherMembersSlots(copy)) {
                 continue;
             }
-            try (TargetNodes primaries = context.connect()) {
+            try (TargetNodes primaries = targetAccess.connect()) {
                 copy.stopNow();
                 new TargetStore(primaries).deleteShardRecord(copy.number());
                 copier.remove(copy);
@@ -158,7 +162,7 @@ final class ShardSupervisor {
 
     /** Returns false if the target cannot be reached now. */
     private boolean deleteRecords() throws InterruptedException {
-        try (TargetNodes primaries = context.connect()) {
+        try (TargetNodes primaries = targetAccess.connect()) {
             new TargetStore(primaries).deleteAllShardRecords();
             return true;
         } catch (RetryLaterException e) {
@@ -170,11 +174,11 @@ final class ShardSupervisor {
     /** Whether no slot has moved for a while, and each primary agrees with the topology. */
     private boolean slotsAreStable() throws InterruptedException {
         try {
-            for (long startNanos = context.nowNanos();
-                    context.nowNanos() - startNanos < STABLE_NANOS;
+            for (long startNanos = clocks.nowNanos();
+                    clocks.nowNanos() - startNanos < STABLE_NANOS;
                     Thread.sleep(POLL_MILLIS)) {
                 for (Shard shard : copier.shards()) {
-                    if (shard.slots().isEmpty() && !context.options().member.isOnly()) {
+                    if (shard.slots().isEmpty() && !options.member.isOnly()) {
                         continue;
                     }
                     SlotView view = nodes.readSlots(shard.name()).slots();
@@ -205,7 +209,7 @@ final class ShardSupervisor {
     void stop() {
         thread.interrupt();
         try {
-            thread.join(context.timeout().toMillis());
+            thread.join(targetAccess.timeout().toMillis());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

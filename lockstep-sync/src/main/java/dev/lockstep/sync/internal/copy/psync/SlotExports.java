@@ -172,7 +172,7 @@ final class SlotExports {
         deletes.append(first);
         CommandStream ahead = new CommandStream(
                 generation.stream(), first.endOffset(), first.databaseAfter(), CommandStream.MAX_BULK_BYTES);
-        long progressNanos = session.context().nowNanos();
+        long progressNanos = session.parts().nowNanos();
         for (long offset = first.endOffset(); offset < current.offset; ) {
             ReplicationUnit unit = ahead.next(0);
             if (unit == null) {
@@ -180,7 +180,7 @@ final class SlotExports {
             } else {
                 deletes.append(unit);
                 offset = unit.endOffset();
-                progressNanos = session.context().nowNanos();
+                progressNanos = session.parts().nowNanos();
             }
         }
         current.validUntilOffset = Math.max(current.validUntilOffset, current.offset);
@@ -223,11 +223,11 @@ final class SlotExports {
 
     /** Returns false if the shard has no stream yet. */
     private boolean readUpTo(ImportLog log, Position end) throws RetryLaterException, InterruptedException {
-        long progressNanos = session.context().nowNanos();
+        long progressNanos = session.parts().nowNanos();
         for (long offset = log.offset(); !log.readAhead(end); awaitStream(progressNanos)) {
             if (offset != log.offset()) {
                 offset = log.offset();
-                progressNanos = session.context().nowNanos();
+                progressNanos = session.parts().nowNanos();
             }
             if (log.awaitsSnapshot()) {
                 return false;
@@ -238,7 +238,7 @@ final class SlotExports {
 
     private void awaitStream(long sinceNanos) throws RetryLaterException, InterruptedException {
         callbacks.onWaiting();
-        boolean hasTimedOut = session.context().nowNanos() - sinceNanos > TIMEOUT_NANOS;
+        boolean hasTimedOut = session.parts().nowNanos() - sinceNanos > TIMEOUT_NANOS;
         // A new full copy would discard the records of a standby whose source is lost.
         if (hasTimedOut && session.source().timeline().silenceMillis() > PrimaryTimeline.OVERDUE_MILLIS) {
             throw new RetryLaterException(Message.of("sync.slots.migration-end-missing"));

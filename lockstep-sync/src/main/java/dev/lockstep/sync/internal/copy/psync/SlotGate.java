@@ -45,9 +45,9 @@ final class SlotGate {
     SlotGate(CopySession session, SlotCoverage coverage, SourceNodes nodes, SlotTakeover takeover) {
         this.shardNumber = session.shardNumber();
         this.coverage = coverage;
-        this.selection = session.context().selection();
+        this.selection = session.parts().selection();
         this.nodes = nodes;
-        this.nanoClock = session.context()::nowNanos;
+        this.nanoClock = session.parts()::nowNanos;
         this.takeover = takeover;
 
         this.latencies = session::latencies;

@@ -67,8 +67,8 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         this.isStopped = isStopped;
         this.nodes = nodes;
         this.suspectKeys = suspectKeys;
-        this.lastCompleteNanos = session.context().nowNanos();
-        this.takeover = new SlotTakeover(session.shardNumber(), coverage, nodes, session.context()::nowNanos, this);
+        this.lastCompleteNanos = session.parts().nowNanos();
+        this.takeover = new SlotTakeover(session.shardNumber(), coverage, nodes, session.parts()::nowNanos, this);
         this.slotGate = new SlotGate(session, coverage, nodes, takeover);
     }
 
@@ -112,7 +112,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     boolean reconcile() throws RetryLaterException, InterruptedException {
         Objects.requireNonNull(filter).checkVersion();
         boolean isSettled = takeover.reconcile(Objects.requireNonNull(applier).enqueuedOffset());
-        long nowNanos = session.context().nowNanos();
+        long nowNanos = session.parts().nowNanos();
         if (withFinalMarker(receivedOffset())
                         >= coverage.views(session.shardNumber()).finalOffset()
                 || session.slots().get().isEmpty()) {
@@ -284,7 +284,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
         if (applier != null) {
             // The migration may not have written these keys again, so they stay suspect.
             SuspectKeyStore store = session.suspectKeyStore();
-            KeySelection selection = session.context().selection();
+            KeySelection selection = session.parts().selection();
             store.readOfAllShards().stream()
                     .filter(key -> selection.selectsUserKey(key) && slots.get(selection.sourceSlot(key.bytes())))
                     .forEach(suspectKeys::add);

@@ -9,11 +9,14 @@ import dev.lockstep.sync.internal.copy.copier.ForeignWrites;
 import dev.lockstep.sync.internal.copy.copier.LossDetector;
 import dev.lockstep.sync.internal.transfer.apply.ModuleTypeProbe;
 import dev.lockstep.sync.internal.transfer.apply.SnapshotInspector;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
 import dev.lockstep.sync.internal.transfer.spool.SnapshotFile;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.sync.internal.transfer.state.SourceLossGuard;
+import dev.lockstep.sync.internal.transfer.state.TargetLease;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
@@ -35,7 +38,10 @@ final class SnapshotChecks {
     private static final long REPORT_WAIT_AFTER_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final CopySession session;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final TargetLease lease;
+    private final CopyOptions options;
+    private final Clocks clocks;
     /** The snapshot to check, buffered on disk with the stream that follows it. Abandoning it makes the copy request a new one. */
     private final Generation generation;
 
@@ -45,7 +51,10 @@ final class SnapshotChecks {
     SnapshotChecks(CopySession session, Generation generation, SnapshotCheckBarrier barrier) {
         this.barrier = barrier;
         this.session = session;
-        this.context = session.context();
+        this.targetAccess = session.parts().targetAccess();
+        this.lease = session.parts().lease();
+        this.options = session.parts().options();
+        this.clocks = session.parts().clocks();
         this.generation = generation;
     }
 
@@ -77,13 +86,13 @@ final class SnapshotChecks {
      * @param onWaiting during a long wait, repeatedly receives a message that names a pending shard
      */
     void awaitOtherShards(Consumer<Message> onWaiting) throws RetryLaterException, InterruptedException {
-        long startNanos = context.nowNanos();
+        long startNanos = clocks.nowNanos();
         String reportedShard = "";
         for (List<String> pendingShards = barrier.pollPendingShards();
                 !pendingShards.isEmpty();
                 pendingShards = barrier.pollPendingShards()) {
             session.checkHealth(generation);
-            if (context.nowNanos() - startNanos > REPORT_WAIT_AFTER_NANOS) {
+            if (clocks.nowNanos() - startNanos > REPORT_WAIT_AFTER_NANOS) {
                 // Only one is named, since each new text is logged for each shard that waits.
                 reportedShard = pendingShards.contains(reportedShard)
                         ? reportedShard
@@ -99,7 +108,7 @@ final class SnapshotChecks {
         SourceLossGuard guard = session.lossGuard();
         boolean isFirstCopy = stored == null && !guard.wasLive() && !guard.hasRecordedLoss();
 
-        new ForeignWrites(session.primaries(), context).check(guard);
+        new ForeignWrites(session.primaries(), lease, options).check(guard);
         boolean isSameHistory = stored != null
                 && stored.replicationId().equals(generation.origin().replicationId());
         if (isFirstCopy || (isSameHistory && !guard.isLossAccepted())) {
@@ -111,7 +120,7 @@ final class SnapshotChecks {
             throw new RetryLaterException(Message.of("sync.psync.snapshot-id"));
         }
         try {
-            new LossDetector(context, session.primaries(), guard)
+            new LossDetector(targetAccess, options, clocks, session.primaries(), guard)
                     .check(session.reader().connection(), session.slots().get());
         } catch (SourceLostDataException e) {
             // the source may have its data back at the next start
@@ -124,17 +133,17 @@ final class SnapshotChecks {
     private void checkValuesFit(SnapshotInspector inspector) throws RetryLaterException, InterruptedException {
         BitSet slots = session.slots().get();
         readSnapshot(() -> inspector.requireTargetSupportsAllValues(
-                context.targetFormat(),
-                new ModuleTypeProbe(session.primaries(), context.selection()),
-                context.allowedLosses(),
+                targetAccess.format(),
+                new ModuleTypeProbe(session.primaries(), options.selection),
+                options.allowedLosses,
                 (database, key) -> slots.get(KeySlot.of(key))
-                        && context.selection().selectsSourceKey(DatabaseKey.of(database, key))));
+                        && options.selection.selectsSourceKey(DatabaseKey.of(database, key))));
     }
 
     private void checkNoConflicts() throws RetryLaterException, InterruptedException {
-        String conflicts = context.selection().mapping().isIdentity()
+        String conflicts = options.selection.mapping().isIdentity()
                 ? null
-                : session.reader().findMappingConflicts(context.selection());
+                : session.reader().findMappingConflicts(options.selection);
         if (conflicts != null) {
             throw new OperatorNeededException("Sync stopped because " + conflicts + ". " + KeyMapping.CONFLICT_ADVICE);
         }

@@ -11,13 +11,13 @@ import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.failure.SlotsMovedException;
 import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.transfer.apply.ApplyPlan;
 import dev.lockstep.sync.internal.transfer.apply.ApplyPlanner;
 import dev.lockstep.sync.internal.transfer.apply.CrossSlotApplier;
 import dev.lockstep.sync.internal.transfer.apply.NonBlockingRewriter;
 import dev.lockstep.sync.internal.transfer.apply.TargetCommand;
 import dev.lockstep.sync.internal.transfer.proof.KeyChangeNotifier;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.sync.internal.transfer.target.LargeCommandBudget;
 import dev.lockstep.sync.internal.transfer.target.MemoryBudget;
@@ -134,15 +134,16 @@ final class StreamApplier {
             FlushGuard flushGuard,
             @Nullable SlotMigrationCoordinator migrations)
             throws RetryLaterException, InterruptedException {
-        CopyContext context = session.context();
-        this.translator = new KeyTranslator(session.reader(), context.selection());
+        CopyParts parts = session.parts();
+        this.translator = new KeyTranslator(session.reader(), parts.selection());
         this.planner = planner;
-        this.crossSlots =
-                new CrossSlotApplier(session.primaries(), session.slots(), context.selection(), context.libraries());
+        this.crossSlots = new CrossSlotApplier(
+                session.primaries(), session.slots(), parts.selection(), parts.libraries()::onStreamChange);
         this.primaries = session.primaries();
-        this.rewriter = new NonBlockingRewriter(primaries, context.selection(), context, () -> sender.drain(null));
+        this.rewriter = new NonBlockingRewriter(
+                primaries, parts.selection(), parts.targetAccess(), parts.warnings(), () -> sender.drain(null));
         rewriter.removeLeftovers(session.slots().get()::get);
-        this.memory = context.memory();
+        this.memory = parts.targetAccess().memory();
         this.stream = stream;
         this.reservation = reservation;
         this.receiver = session.source();
@@ -157,11 +158,11 @@ final class StreamApplier {
         this.slotGate = migrations == null ? null : migrations.slotGate();
         this.migrationFilter = migrations == null ? null : migrations.newFilter();
         this.movedKeys = migrations == null ? null : migrations.newMovedKeyFilter();
-        this.unknownCommands = new UnknownCommandResolver(session.reader(), context.warnings());
-        this.sharedChangeReporter = new ChangedKeyReporter(context.changedKeys(), context.selection());
-        this.shardChangeReporter = new ChangedKeyReporter(changedKeys, context.selection());
+        this.unknownCommands = new UnknownCommandResolver(session.reader(), parts.warnings());
+        this.sharedChangeReporter = new ChangedKeyReporter(parts.changedKeys(), parts.selection());
+        this.shardChangeReporter = new ChangedKeyReporter(changedKeys, parts.selection());
         this.unitReader = new UnitBatchReader(stream, unknownCommands, session.primaries(), movedKeys);
-        this.nanoClock = context::nowNanos;
+        this.nanoClock = parts::nowNanos;
         this.enqueuedOffset = record.offset();
         this.selectedDatabase = record.database();
         databaseByOffset.put(enqueuedOffset, selectedDatabase);

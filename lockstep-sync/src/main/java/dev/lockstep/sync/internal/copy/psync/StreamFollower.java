@@ -6,18 +6,21 @@ import dev.lockstep.format.internal.command.CommandStream;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.transfer.apply.ApplyPlanner;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.source.PrimaryTimeline;
 import dev.lockstep.sync.internal.transfer.spool.Generation;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyMetadata;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import dev.lockstep.sync.internal.transfer.target.LargeCommandBudget;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.topology.Message;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,7 +61,10 @@ final class StreamFollower {
     }
 
     private final CopySession session;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final CopyOptions options;
+    private final Clocks clocks;
+    private final Consumer<String> warnings;
     /** Stores the shard's progress record (phase and resume offset) in the target. */
     private final ShardRecordWriter recordWriter;
 
@@ -82,7 +88,10 @@ final class StreamFollower {
             @Nullable SlotMigrationCoordinator migrations,
             Owner owner) {
         this.session = session;
-        this.context = session.context();
+        this.targetAccess = session.parts().targetAccess();
+        this.options = session.parts().options();
+        this.clocks = session.parts().clocks();
+        this.warnings = session.parts().warnings();
         this.recordWriter = recordWriter;
         this.generation = generation;
         this.migrations = migrations;
@@ -113,30 +122,30 @@ final class StreamFollower {
         // In phase CATCH_UP, right after a full copy, all expiry times are still extended, so no key can have expired
         // in the target.
         suspectKeys.restore(
-                session.suspectKeyStore().read(context.selection()), record.phase() != ShardRecord.Phase.CATCH_UP);
+                session.suspectKeyStore().read(options.selection), record.phase() != ShardRecord.Phase.CATCH_UP);
         session.reader().measureRoundTripTime();
         // Marks a key as suspect if it expired in the target before a write reached it.
         LateWriteDetector lateWrites = new LateWriteDetector(session, suspectKeys);
         ApplyPlanner planner = new ApplyPlanner(
                 new CommandAdapter(
-                        context.targetCapabilities(),
-                        context.targetFormat(),
-                        new AllowedLosses(context.allowedLosses(), context.warnings())),
-                context.selection(),
-                context.wallClockMillis(),
+                        targetAccess.capabilities(),
+                        targetAccess.format(),
+                        new AllowedLosses(options.allowedLosses, warnings)),
+                options.selection,
+                clocks.wallMillis(),
                 offset -> timeline.partAt(offset, generation.arrivals()));
         // The keys that permit this process to write must not be moved by a replicated SWAPDB.
-        planner.keepInDatabaseZero(context.fence()::keys);
+        planner.keepInDatabaseZero(targetAccess.fence()::keys);
         if (session.reader().isRedisBefore7()) {
             planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.SOURCE);
-        } else if (!context.targetFormat().supports(RdbFormat.REDIS_7)) {
+        } else if (!targetAccess.format().supports(RdbFormat.REDIS_7)) {
             planner.setLegacyXclaim(ApplyPlanner.LegacyXclaim.TARGET_ONLY);
         }
         CatchUp catchUp = new CatchUp(recordWriter, planner, lateWrites, expiringKeys, session, generation, migrations);
         CommandStream stream = new CommandStream(
                 generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK_BYTES);
         LargeCommandBudget.Reservation reservation =
-                context.memory().largeCommands().newReservation();
+                targetAccess.memory().largeCommands().newReservation();
         StreamApplier applier = new StreamApplier(
                 session,
                 stream,
@@ -166,18 +175,17 @@ final class StreamFollower {
             throws RetryLaterException, InterruptedException, IOException {
         // The offset that the target's replicas have confirmed, and that therefore survives a failover of the target.
         DurableOffset durable =
-                new DurableOffset(session.replicaWait(), recordWriter.record().offset(), context.nowNanos());
+                new DurableOffset(session.replicaWait(), recordWriter.record().offset(), clocks.nowNanos());
         KeyRepair repair = new KeyRepair(session, applier, suspectKeys, catchUp, recordWriter, migrations);
         StallDetector stallDetector =
-                new StallDetector(generation.endOffset() - applier.appliedOffset(), context.nowNanos());
+                new StallDetector(generation.endOffset() - applier.appliedOffset(), clocks.nowNanos());
         // Whether this shard's stream covers exactly the slots that the shard owns, with no import in progress.
         boolean slotsSettled = migrations == null;
         boolean lossGuardArmed = false;
         boolean isDrained = false;
         // These measure how long an offset takes from received to applied, and from applied to repaired.
-        ApplyDelayTracker applyDelay = new ApplyDelayTracker(generation.endOffset(), context::nowNanos);
-        ApplyDelayTracker repairDelay =
-                new ApplyDelayTracker(generation.endOffset(), context::nowNanos, MAX_REPAIR_LAG);
+        ApplyDelayTracker applyDelay = new ApplyDelayTracker(generation.endOffset(), clocks::nowNanos);
+        ApplyDelayTracker repairDelay = new ApplyDelayTracker(generation.endOffset(), clocks::nowNanos, MAX_REPAIR_LAG);
         while (!owner.isStopped()) {
             // Once the copy is live, a source that loses its data must not empty the target.
             if (catchUp.isLive() && !lossGuardArmed) {
@@ -238,7 +246,7 @@ final class StreamFollower {
             owner.onStalled(stallDetector.stallReason(
                     new StallDetector.State(
                             catchUp.stage(), stream, backlogBytes, applier.crossSlotNanos(), applier.waitReason()),
-                    context.nowNanos()));
+                    clocks.nowNanos()));
             catchUp.advance(applier, stream, hasStreamEnded);
             // New keys may become suspect all the time. So prompt repairs are enough to go live.
             boolean repairKeepsUp = false;
@@ -263,7 +271,7 @@ final class StreamFollower {
             }
             // Store the offset that the replicas have confirmed as the resume point, and free the buffered stream
             // before it.
-            if (durable.poll(applier.appliedOffset(), context.nowNanos())) {
+            if (durable.poll(applier.appliedOffset(), clocks.nowNanos())) {
                 applier.awaitSuspectKeysStored();
                 long syncedOffset = Math.min(durable.offset(), suspectKeys.consistentOffset());
                 writeSyncedAt(syncedOffset);
@@ -308,10 +316,8 @@ final class StreamFollower {
         }
         if (nanos != null && !nanos.equals(writtenSyncedNanos)) {
             writtenSyncedNanos = nanos;
-            long ageMillis = TimeUnit.NANOSECONDS.toMillis(context.nowNanos() - nanos) + 1; // rounded up
-            metadata.writeAsync(
-                    CopyMetadata.Field.SYNCED,
-                    Long.toString(context.wallClockMillis().getAsLong() - ageMillis));
+            long ageMillis = TimeUnit.NANOSECONDS.toMillis(clocks.nowNanos() - nanos) + 1; // rounded up
+            metadata.writeAsync(CopyMetadata.Field.SYNCED, Long.toString(clocks.nowMillis() - ageMillis));
         }
     }
 }

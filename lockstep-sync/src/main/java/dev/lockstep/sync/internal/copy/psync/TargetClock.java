@@ -2,10 +2,10 @@ package dev.lockstep.sync.internal.copy.psync;
 
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -25,7 +25,7 @@ final class TargetClock {
 
     private static final RespCommand TIME = RespCommand.of("TIME");
 
-    private final CopyContext context;
+    private final Clocks clocks;
     private final List<ServerConnection> nodes = new ArrayList<>();
 
     /** How far each node's clock is ahead of the local monotonic clock, at most. Guarded by this, since the event loops update it. */
@@ -35,14 +35,14 @@ final class TargetClock {
     private long refreshedMillis;
 
     /** A node that refuses TIME is assumed to have this machine's time. */
-    TargetClock(TargetNodes primaries, CopyContext context) throws RetryLaterException, InterruptedException {
-        this.context = context;
+    TargetClock(TargetNodes primaries, Clocks clocks) throws RetryLaterException, InterruptedException {
+        this.clocks = clocks;
         this.refreshedMillis = localMillis();
         Map<ServerConnection, CompletableFuture<Reply>> replies = new HashMap<>();
         primaries.all().forEach(primary -> replies.put(primary.connection(), measure(primary.connection())));
         for (Map.Entry<ServerConnection, CompletableFuture<Reply>> each : replies.entrySet()) {
             if (each.getKey().awaitOrError(each.getValue(), TIME) instanceof Reply.Failure) {
-                update(each.getKey(), localMillis(), context.wallClockMillis().getAsLong());
+                update(each.getKey(), localMillis(), clocks.nowMillis());
             } else {
                 nodes.add(each.getKey());
             }
@@ -81,6 +81,6 @@ final class TargetClock {
     }
 
     private long localMillis() {
-        return TimeUnit.NANOSECONDS.toMillis(context.nowNanos());
+        return TimeUnit.NANOSECONDS.toMillis(clocks.nowNanos());
     }
 }

@@ -10,9 +10,11 @@ import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.SipHash;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.target.ExpiryGrace;
+import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import dev.lockstep.sync.internal.transfer.target.MemoryBudget;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.nio.ByteBuffer;
@@ -44,7 +46,8 @@ final class TargetExpiries {
     private static final long SCAN_RETRY_NANOS = TimeUnit.SECONDS.toNanos(5);
 
     private final CopySession session;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final Clocks clocks;
     private final TargetClock clock;
     private final SipHash hash;
     private final ExpiryTable table;
@@ -66,11 +69,12 @@ final class TargetExpiries {
     /** Starts with a target in which no key can expire, as after a full copy. */
     TargetExpiries(CopySession session, TargetClock clock) {
         this.session = session;
-        this.context = session.context();
+        this.targetAccess = session.parts().targetAccess();
+        this.clocks = session.parts().clocks();
         this.clock = clock;
-        this.hash = context.newHash();
-        this.table = new ExpiryTable(() -> context.memory().bytesPerShard(MemoryBudget.Use.EXPIRY_TIMES));
-        this.nextPageNanos = context.nowNanos();
+        this.hash = KeyHashes.newHasher();
+        this.table = new ExpiryTable(() -> targetAccess.memory().bytesPerShard(MemoryBudget.Use.EXPIRY_TIMES));
+        this.nextPageNanos = clocks.nowNanos();
         this.nextRescanMillis = clock.nowMillis() + MIN_RESCAN_PAUSE_MILLIS;
     }
 
@@ -178,12 +182,12 @@ final class TargetExpiries {
     }
 
     boolean isScanPageDue() {
-        return needsScan && context.nowNanos() - nextPageNanos >= 0;
+        return needsScan && clocks.nowNanos() - nextPageNanos >= 0;
     }
 
     /** No command may be in flight. */
     void scanNextPage() throws RetryLaterException, InterruptedException {
-        long startNanos = context.nowNanos();
+        long startNanos = clocks.nowNanos();
         try {
             if (scan == null) {
                 scanStartMillis = clock.nowMillis();
@@ -198,14 +202,14 @@ final class TargetExpiries {
                 nextRescanMillis = scanEndMillis
                         + Math.max(MIN_RESCAN_PAUSE_MILLIS, SCAN_PAUSE_FACTOR * (scanEndMillis - scanStartMillis));
             }
-            nextPageNanos = context.nowNanos() + SCAN_PAUSE_FACTOR * (context.nowNanos() - startNanos);
+            nextPageNanos = clocks.nowNanos() + SCAN_PAUSE_FACTOR * (clocks.nowNanos() - startNanos);
         } catch (RetryLaterException e) {
             // An open slot must not stop the stream. After a redirect the session ends in any case.
             if (!e.areSlotsMoving() || e.code() != ErrorCode.OTHER) {
                 throw e;
             }
             scan = null;
-            nextPageNanos = context.nowNanos() + SCAN_RETRY_NANOS;
+            nextPageNanos = clocks.nowNanos() + SCAN_RETRY_NANOS;
         }
         renamedKeys.clear();
     }

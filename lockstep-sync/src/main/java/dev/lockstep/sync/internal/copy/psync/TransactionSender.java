@@ -7,9 +7,9 @@ import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.copy.psync.SentTransaction.TransactionOutcome;
 import dev.lockstep.sync.internal.transfer.server.Reply;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.SlotCheckpoint;
 import dev.lockstep.sync.internal.transfer.state.TargetStore;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.Throttle;
 import dev.lockstep.topology.Message;
@@ -44,7 +44,7 @@ final class TransactionSender {
     private record CompletedBatch(TargetNode primary, List<TransactionOutcome> outcomes) {}
 
     private final ApplyQueue<TargetNode> queue;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
     private final SuspectKeys suspectKeys;
     /** Makes a key suspect if it expired in the target before a write reached it. */
     private final LateWriteDetector lateWrites;
@@ -68,7 +68,7 @@ final class TransactionSender {
             LateWriteDetector lateWrites,
             Consumer<String> onDiverged) {
         this.queue = queue;
-        this.context = session.context();
+        this.targetAccess = session.parts().targetAccess();
         this.suspectKeys = suspectKeys;
         this.lateWrites = lateWrites;
         this.suspectKeyStore = session.suspectKeyStore();
@@ -177,7 +177,7 @@ final class TransactionSender {
         primary.throttleKeys(commands);
         ByteBuf out = primary.link().buffer((int) Math.min(bytes, Integer.MAX_VALUE));
         for (SentTransaction each : batch.sent) {
-            each.writeTo(encodeBuffer, out, context.checkpointKey(each.slot()), checkpointField, checkpointPrefix);
+            each.writeTo(encodeBuffer, out, targetAccess.checkpointKey(each.slot()), checkpointField, checkpointPrefix);
             // Lets a connection failure be attributed to the transaction's largest key.
             each.trackIfLarge(primary);
         }

@@ -3,6 +3,8 @@
  *
  * <p>{@link dev.lockstep.sync.internal.copy.psync.ShardCopy} is the place to begin reading. In a Redis Cluster,
  * {@link dev.lockstep.sync.internal.copy.psync.SlotCoverage} orders the shards' streams while slots move.
+ *
+ * <p>A <em>suspect key</em> may differ in the target. A <em>repair</em> copies it from the source again.
  */
 @NullMarked
 package dev.lockstep.sync.internal.copy.psync;

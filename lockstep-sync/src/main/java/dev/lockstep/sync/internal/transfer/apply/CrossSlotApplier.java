@@ -66,13 +66,14 @@ public final class CrossSlotApplier {
     private final TargetNodes primaries;
     private final Supplier<BitSet> sourceSlots;
     private final KeySelection selection;
-    private final FunctionLibraries libraries;
+    /** Runs before a command changes a function library. */
+    private final Runnable onLibraryChange;
 
     /** @param sourceSlots supplies the current slots of the source shard */
     public CrossSlotApplier(
-            TargetNodes primaries, Supplier<BitSet> sourceSlots, KeySelection selection, FunctionLibraries libraries) {
+            TargetNodes primaries, Supplier<BitSet> sourceSlots, KeySelection selection, Runnable onLibraryChange) {
         this.selection = selection;
-        this.libraries = libraries;
+        this.onLibraryChange = onLibraryChange;
         this.primaries = primaries;
         this.sourceSlots = sourceSlots;
     }
@@ -115,7 +116,7 @@ public final class CrossSlotApplier {
                 }
                 // Turns off the removal of libraries that no snapshot contains, since this command may add such a
                 // library.
-                libraries.onStreamChange();
+                onLibraryChange.run();
                 for (TargetNode primary : primaries.all()) {
                     applyFunctionCommand(functions, primary);
                 }

@@ -10,8 +10,9 @@ import dev.lockstep.format.internal.key.Staging;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.TargetLease;
 import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
@@ -20,6 +21,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,11 +38,16 @@ public final class ExistingKeys {
     private static final int MAX_ROUGH_COUNT_PAGES = 200;
 
     private final TargetNodes primaries;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final TargetLease lease;
+    private final Consumer<String> warnings;
 
-    public ExistingKeys(TargetNodes primaries, CopyContext context) {
+    public ExistingKeys(
+            TargetNodes primaries, TargetAccess targetAccess, TargetLease lease, Consumer<String> warnings) {
         this.primaries = primaries;
-        this.context = context;
+        this.targetAccess = targetAccess;
+        this.lease = lease;
+        this.warnings = warnings;
     }
 
     /** A lower bound of the number of selected keys. */
@@ -50,7 +57,7 @@ public final class ExistingKeys {
 
     private KeyCounter count(int maxPages) throws RetryLaterException, InterruptedException {
         KeyCounter counter = new KeyCounter();
-        TargetKeyScan scan = TargetKeyScan.of(primaries, SlotSets.all(), context.selection(), counter);
+        TargetKeyScan scan = TargetKeyScan.of(primaries, SlotSets.all(), targetAccess.selection(), counter);
         for (int page = 0; page < maxPages && counter.keys < MAX_COUNTED_KEYS && scan.scanNextPage(); page++) {
             // each page adds to the count
         }
@@ -59,7 +66,7 @@ public final class ExistingKeys {
 
     public void remove() throws RetryLaterException, InterruptedException {
         // -1: in all databases
-        new TargetSweep(primaries, SlotSets.all(), context.selection()).deleteAll(-1);
+        new TargetSweep(primaries, SlotSets.all(), targetAccess.selection()).deleteAll(-1);
     }
 
     /**
@@ -68,9 +75,8 @@ public final class ExistingKeys {
     public void requireNone(Operation operation) throws RetryLaterException, InterruptedException {
         KeyCounter counter = count(Integer.MAX_VALUE);
         if (counter.hasStagedKeys) {
-            context.warnings()
-                    .accept("An interrupted restore or file import has left temporary keys (lockstep:load:*) on the"
-                            + " target. To remove them, run the restore or import again");
+            warnings.accept("An interrupted restore or file import has left temporary keys (lockstep:load:*) on the"
+                    + " target. To remove them, run the restore or import again");
         }
         if (counter.example != null) {
             throw new SyncException("The target already has " + (counter.keys < MAX_COUNTED_KEYS ? "" : "at least ")
@@ -78,7 +84,7 @@ public final class ExistingKeys {
                     + (counter.keys == 1 ? " key that was " : " keys that were ") + operation.origin
                     + (counter.keys == 1 ? ": '" : ", such as '") + counter.example + "' (database " + counter.database
                     + "). Nothing was changed. " + operation.advice
-                    + (context.selection().isAll()
+                    + (targetAccess.selection().isAll()
                             ? "To overwrite the target, use --existing replace (deletes keys that are not in the source)"
                                     + " or --existing wipe (deletes all keys first)"
                             : "To overwrite the selected keys and leave all others unchanged, use --existing replace"));
@@ -124,20 +130,18 @@ public final class ExistingKeys {
     public void warnOfReplace() throws RetryLaterException, InterruptedException {
         KeyCounter counter = count(Integer.MAX_VALUE);
         if (counter.example != null) {
-            context.warnings()
-                    .accept(String.format(
-                            Locale.ROOT,
-                            "--existing replace first deletes existing keys on the target (%s%,d in total), such"
-                                    + " as '%s'",
-                            counter.keys < MAX_COUNTED_KEYS ? "" : "at least ",
-                            counter.keys,
-                            counter.example));
+            warnings.accept(String.format(
+                    Locale.ROOT,
+                    "--existing replace first deletes existing keys on the target (%s%,d in total), such" + " as '%s'",
+                    counter.keys < MAX_COUNTED_KEYS ? "" : "at least ",
+                    counter.keys,
+                    counter.example));
         }
     }
 
     /** Warns if {@link #wipe} will remove keys that are not selected. */
     public void warnOfWipe() throws InterruptedException {
-        if (context.selection().isAll() || context.metadataKeys().isNamed()) {
+        if (targetAccess.selection().isAll() || targetAccess.metadataKeys().isNamed()) {
             return;
         }
         long[] unselectedCount = {0};
@@ -148,7 +152,7 @@ public final class ExistingKeys {
                     SlotSets.all(),
                     KeySelection.ALL,
                     (primary, database, keys) -> unselectedCount[0] += keys.stream()
-                            .filter(key -> !context.selection().selects(database, key))
+                            .filter(key -> !targetAccess.selection().selects(database, key))
                             .count());
             scan.run();
             if (unselectedCount[0] == 0) {
@@ -158,9 +162,8 @@ public final class ExistingKeys {
         } catch (RetryLaterException | OperatorNeededException e) {
             countText = "number unknown"; // the flush works even if a scan does not
         }
-        context.warnings()
-                .accept("--existing wipe also deletes target keys outside the selection (" + countText
-                        + "). To keep the keys that you did not select, use --existing replace instead");
+        warnings.accept("--existing wipe also deletes target keys outside the selection (" + countText
+                + "). To keep the keys that you did not select, use --existing replace instead");
     }
 
     /**
@@ -168,8 +171,8 @@ public final class ExistingKeys {
      * removes only its selected keys.
      */
     public void wipe() throws RetryLaterException, InterruptedException {
-        ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
-        if (context.metadataKeys().isNamed()) {
+        ReplicaWait replicaWait = ReplicaWait.create(primaries);
+        if (targetAccess.metadataKeys().isNamed()) {
             remove();
         } else {
             flush();
@@ -184,11 +187,11 @@ public final class ExistingKeys {
     private void flush() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
             ServerConnection node = primary.connection();
-            List<RespCommand> restoreCommands = new ArrayList<>(context.fence().restoreCommands(primaries, primary));
+            List<RespCommand> restoreCommands =
+                    new ArrayList<>(targetAccess.fence().restoreCommands(primaries, primary));
             // The lease is stored in slot 0.
             if (primaries.owns(primary, 0)) {
-                restoreCommands.addAll(
-                        context.lease().restoreCommands()); // or another process could take the target now
+                restoreCommands.addAll(lease.restoreCommands()); // or another process could take the target now
             }
             CompletableFuture<Reply> multiReply = node.send(RespCommand.of("MULTI"));
             CompletableFuture<Reply> flushReply = node.send(RespCommand.of("FLUSHALL", "ASYNC"));

@@ -9,8 +9,8 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.format.internal.rdb.DumpPayload;
 import dev.lockstep.format.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.target.SlotRouting;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -19,6 +19,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.IntPredicate;
 
 /**
@@ -44,10 +45,14 @@ public final class NonBlockingRewriter {
 
     /** @param drain applies all queued commands, and leaves database 0 selected */
     public NonBlockingRewriter(
-            SlotRouting routing, KeySelection selection, CopyContext context, WriteAdmission.Drain drain) {
-        this.largeValues = new LargeValueWriter(routing, selection, context::largeValueLock, context.warnings());
+            SlotRouting routing,
+            KeySelection selection,
+            TargetAccess targetAccess,
+            Consumer<String> warnings,
+            WriteAdmission.Drain drain) {
+        this.largeValues = new LargeValueWriter(routing, selection, targetAccess::largeValueLock, warnings);
         this.optionalCommands = largeValues.optionalCommands();
-        this.targetFormat = context.targetFormat();
+        this.targetFormat = targetAccess.format();
         this.selection = selection;
         this.drain = drain;
     }

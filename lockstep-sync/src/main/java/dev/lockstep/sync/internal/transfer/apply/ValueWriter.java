@@ -8,8 +8,9 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.transfer.server.Reply;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
+import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.target.LargeKeyFailures;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.Message;
@@ -26,6 +27,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.IntFunction;
 import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
@@ -62,7 +64,9 @@ public final class ValueWriter {
     }
 
     private final TargetNodes target;
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final CopyOptions options;
+    private final Consumer<String> warnings;
     /** Builds values that are too large for one RESTORE under a temporary key, with several commands. */
     private final LargeValueWriter largeValues;
 
@@ -72,11 +76,12 @@ public final class ValueWriter {
     private final UnlinkBudget unlinkBudget = new UnlinkBudget();
     private boolean knowsAllLargeKeys;
 
-    public ValueWriter(TargetNodes target, CopyContext context) {
+    public ValueWriter(TargetNodes target, TargetAccess targetAccess, CopyOptions options, Consumer<String> warnings) {
         this.target = target;
-        this.context = context;
-        this.largeValues =
-                new LargeValueWriter(target, context.selection(), context::largeValueLock, context.warnings());
+        this.targetAccess = targetAccess;
+        this.options = options;
+        this.warnings = warnings;
+        this.largeValues = new LargeValueWriter(target, options.selection, targetAccess::largeValueLock, warnings);
     }
 
     /** Declares that the target has only values of this writer. Until then any key may hold a large value. */
@@ -130,7 +135,7 @@ public final class ValueWriter {
 
     private boolean tryPutInPieces(Value value, RespCommand command, ValueProgress progress)
             throws RetryLaterException, InterruptedException {
-        LargeValueWriter.Write write = largeValues.insteadOf(value.key().database(), command, context.targetFormat());
+        LargeValueWriter.Write write = largeValues.insteadOf(value.key().database(), command, targetAccess.format());
         if (write == null) {
             return false;
         }
@@ -209,8 +214,7 @@ public final class ValueWriter {
         }
         byte[] expiryArg = ascii(Long.toString(Math.max(0, value.expireAtMillis())));
         try {
-            byte[] converted =
-                    DumpPayload.forTarget(payload, context.targetFormat(), context.allowedLosses(), context.warnings());
+            byte[] converted = DumpPayload.forTarget(payload, targetAccess.format(), options.allowedLosses, warnings);
             return RespCommand.of(ascii("RESTORE"), key, expiryArg, converted, ascii("REPLACE"), ascii("ABSTTL"));
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException("The " + value.key() + " cannot be copied: " + e.getMessage(), e);

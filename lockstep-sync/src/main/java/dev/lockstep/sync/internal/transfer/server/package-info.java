@@ -1,8 +1,8 @@
 /**
- * Connections to Redis servers, for all other packages. A {@link dev.lockstep.sync.internal.transfer.server.ServerAccess} tracks a deployment's
- * topology, and opens connections to its nodes.
+ * Connections to Redis servers, with the scan and the probes that all jobs use. A {@link dev.lockstep.sync.internal.transfer.server.ServerAccess}
+ * tracks a deployment's topology, and opens connections to its nodes. Does not know whether a server belongs to the source or to the target.
  *
- * <p>Does not know whether a server belongs to the source or to the target.
+ * <p>A <em>change feed</em> is a connection on which a server reports its changed keys, by client tracking or by keyspace notifications.
  */
 @NullMarked
 package dev.lockstep.sync.internal.transfer.server;

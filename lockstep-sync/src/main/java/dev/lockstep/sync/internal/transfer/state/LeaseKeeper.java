@@ -4,6 +4,7 @@ import dev.lockstep.format.internal.failure.ErrorReplyException;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetFacts;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.topology.Message;
@@ -24,7 +25,9 @@ public final class LeaseKeeper implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LeaseKeeper.class);
     public static final long RENEW_INTERVAL_MILLIS = 2_000;
 
-    private final CopyContext context;
+    private final TargetAccess targetAccess;
+    private final TargetLease lease;
+    private final CopyOptions options;
     private final Thread thread;
     private CopyRecord storedRecord = CopyRecord.EMPTY;
     private @Nullable SlotAssignment assignment;
@@ -33,19 +36,21 @@ public final class LeaseKeeper implements AutoCloseable {
 
     private volatile @Nullable RuntimeException failure;
 
-    private LeaseKeeper(CopyContext context) {
-        this.context = context;
+    private LeaseKeeper(TargetAccess targetAccess, TargetLease lease, CopyOptions options) {
+        this.targetAccess = targetAccess;
+        this.lease = lease;
+        this.options = options;
         this.thread = new Thread(this::renewUntilStopped, "lockstep-keeper");
         thread.setDaemon(true);
     }
 
     /** Acquires the lease, reads the target's capabilities and the copy's stored progress, and starts the renewals. */
-    public static LeaseKeeper start(CopyContext context) throws InterruptedException {
-        LeaseKeeper keeper = new LeaseKeeper(context);
+    public static LeaseKeeper start(TargetAccess targetAccess, TargetLease lease, CopyOptions options)
+            throws InterruptedException {
+        LeaseKeeper keeper = new LeaseKeeper(targetAccess, lease, options);
         try {
             keeper.acquire();
             keeper.thread.start();
-            CopyOptions options = context.options();
             // A process that is a member, or is preparing to become one (assigningMember), may be able to join the
             // assignment, and so leaves it in place.
             if (options.member.isOnly() && options.assigningMember == null) {
@@ -74,24 +79,26 @@ public final class LeaseKeeper implements AutoCloseable {
 
     private void acquire() throws RetryLaterException, InterruptedException {
         ServerConnection node = connection();
-        context.lease().acquire(node);
+        lease.acquire(node);
         // The servers' IDs let a later renewal recognise the target, even if the lease key is lost.
-        context.lease().renewAndTrackServers(node);
+        lease.renewAndTrackServers(node);
         // Dumps a key that acquiring the lease has just written, as a sample of the target's DUMP format.
-        byte[] samplePayload = node.call("DUMP", new MemberKeys(context.metadataKeys(), context.options().member).leaseEpochKey())
+        byte[] samplePayload = node.call(
+                        "DUMP", new MemberKeys(options.selection.metadataKeys(), options.member).leaseEpochKey())
                 .bytes();
         if (samplePayload == null) {
             throw new RetryLaterException(Message.of("sync.target.lease-vanished"));
         }
-        context.setFacts(TargetFacts.query(node, context.target().isSharded(), samplePayload));
+        targetAccess.setFacts(TargetFacts.query(node, targetAccess.servers().isSharded(), samplePayload));
         // A copy that was removed from the target's list of named copies must not resume from its old progress.
-        context.lease().registry().deleteRecordsIfUnregistered(node);
-        assignment = SlotAssignment.read(node, context.metadataKeys());
+        lease.registry().deleteRecordsIfUnregistered(node);
+        assignment = SlotAssignment.read(node, options.selection.metadataKeys());
         readRecord(node);
     }
 
     private void readRecord(ServerConnection node) throws RetryLaterException, InterruptedException {
-        storedRecord = TargetStore.readCopyRecord(node, context.metadataKeys()).forMember(context.options().member);
+        storedRecord = TargetStore.readCopyRecord(node, options.selection.metadataKeys())
+                .forMember(options.member);
     }
 
     /**
@@ -102,8 +109,8 @@ public final class LeaseKeeper implements AutoCloseable {
      */
     public void endAssignment() throws RetryLaterException, InterruptedException {
         if (assignment != null && !assignment.isEnded()) {
-            context.lease().membership().endAssignment(context, assignment);
-            try (TargetNode records = context.connectToRecords()) { // the renewal thread uses connection()
+            lease.membership().endAssignment(targetAccess, assignment);
+            try (TargetNode records = targetAccess.connectToRecords()) { // the renewal thread uses connection()
                 readRecord(records.connection());
             }
         }
@@ -117,7 +124,7 @@ public final class LeaseKeeper implements AutoCloseable {
     private ServerConnection connection() throws RetryLaterException, InterruptedException {
         TargetNode current = primary;
         if (current == null || current.link().isLost()) {
-            current = context.connectToRecords();
+            current = targetAccess.connectToRecords();
             primary = current;
         }
         return current.connection();
@@ -139,7 +146,7 @@ public final class LeaseKeeper implements AutoCloseable {
         while (!Thread.currentThread().isInterrupted()) {
             try {
                 Thread.sleep(RENEW_INTERVAL_MILLIS);
-                context.lease().renewAndTrackServers(connection());
+                lease.renewAndTrackServers(connection());
             } catch (RetryLaterException e) {
                 LOG.info("Cannot renew the lease (write lock) on the target: {}; retrying", e.getMessage());
                 disconnect();
@@ -170,11 +177,11 @@ public final class LeaseKeeper implements AutoCloseable {
     public void close() {
         thread.interrupt();
         try {
-            thread.join(context.timeout().toMillis());
+            thread.join(targetAccess.timeout().toMillis());
             if (primary != null) {
-                context.lease().release(connection());
+                lease.release(connection());
                 // Deletes the keys that allowed this process's connections to write.
-                context.fence().revokeOwnPermits(context);
+                targetAccess.fence().revokeOwnPermits(targetAccess);
             }
         } catch (RetryLaterException | RuntimeException e) {
             LOG.info(

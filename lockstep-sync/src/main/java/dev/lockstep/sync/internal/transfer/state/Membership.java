@@ -8,6 +8,7 @@ import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import java.util.ArrayList;
@@ -135,16 +136,16 @@ public final class Membership {
      *
      * @throws OperatorNeededException if a member is still running; the message names it
      */
-    void endAssignment(CopyContext context, SlotAssignment assignment)
+    void endAssignment(TargetAccess targetAccess, SlotAssignment assignment)
             throws RetryLaterException, InterruptedException {
         if (!options.promotes) {
             // Unlike connect(), this kills no member's connections.
-            try (TargetNode records = context.connectToRecords()) {
+            try (TargetNode records = targetAccess.connectToRecords()) {
                 awaitLeaseExpiry(records.connection(), assignment);
             }
         }
-        try (TargetNodes primaries = context.connect()) {
-            ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+        try (TargetNodes primaries = targetAccess.connect()) {
+            ReplicaWait replicaWait = ReplicaWait.create(primaries);
             primaries
                     .recordsConnection()
                     .call(
@@ -161,8 +162,9 @@ public final class Membership {
         List<String> arguments = new ArrayList<>(List.of("DEL"));
         assignment
                 .members()
-                .forEach(member -> arguments.addAll(
-                        List.of(new MemberKeys(metadataKeys, member).leaseOwnerKey(), new MemberKeys(metadataKeys, member).leaseEpochKey())));
+                .forEach(member -> arguments.addAll(List.of(
+                        new MemberKeys(metadataKeys, member).leaseOwnerKey(),
+                        new MemberKeys(metadataKeys, member).leaseEpochKey())));
         return RespCommand.of(arguments.toArray(String[]::new));
     }
 
@@ -208,7 +210,8 @@ public final class Membership {
             return null;
         }
         for (Member member : assignment.members()) {
-            String holder = node.call("GET", new MemberKeys(metadataKeys, member).leaseOwnerKey()).string();
+            String holder = node.call("GET", new MemberKeys(metadataKeys, member).leaseOwnerKey())
+                    .string();
             if (holder != null) {
                 return conflictMessage(assignment, holder, options);
             }

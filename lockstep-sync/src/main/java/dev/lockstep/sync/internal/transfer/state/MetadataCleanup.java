@@ -6,6 +6,7 @@ import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
@@ -18,10 +19,15 @@ public final class MetadataCleanup {
     private MetadataCleanup() {}
 
     /** Returns when the target's replicas have this and all earlier writes. */
-    public static void run(TargetNodes primaries, CopyContext context, LeaseKeeper leaseKeeper)
+    public static void run(
+            TargetNodes primaries,
+            TargetAccess targetAccess,
+            TargetLease lease,
+            CopyOptions options,
+            LeaseKeeper leaseKeeper)
             throws RetryLaterException, InterruptedException {
-        MetadataKeys keys = context.metadataKeys();
-        ReplicaWait replicaWait = ReplicaWait.create(primaries, context);
+        MetadataKeys keys = options.selection.metadataKeys();
+        ReplicaWait replicaWait = ReplicaWait.create(primaries);
         ServerConnection metadataNode = primaries.recordsConnection();
         List<CompletableFuture<Reply>> replies = new ArrayList<>();
         for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot++) {
@@ -33,13 +39,13 @@ public final class MetadataCleanup {
         for (CompletableFuture<Reply> reply : replies) {
             metadataNode.await(reply, RespCommand.of("UNLINK"));
         }
-        context.fence().revokeAllPermits(primaries);
+        targetAccess.fence().revokeAllPermits(primaries);
         leaseKeeper.stopRenewing(); // or the deleted lease would be reported as lost
-        context.lease().registry().unregister(metadataNode);
+        lease.registry().unregister(metadataNode);
         metadataNode.call("DEL", keys.leaseOwnerKey(), keys.leaseEpochKey());
-        SlotAssignment assignment = context.options().assignment;
+        SlotAssignment assignment = options.assignment;
         if (assignment != null) {
-            metadataNode.call(context.lease().membership().deleteLeasesCommand(assignment));
+            metadataNode.call(lease.membership().deleteLeasesCommand(assignment));
         }
         replicaWait.await();
     }

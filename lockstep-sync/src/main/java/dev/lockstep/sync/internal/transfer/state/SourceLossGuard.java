@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.transfer.state;
 
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.failure.SourceLostDataException;
+import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.server.DeploymentIdentity;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.state.CopyMetadata.Field;
@@ -27,14 +28,16 @@ public final class SourceLossGuard {
 
     private static final Pattern LIVE_FIELD = Pattern.compile("(\\d{1,9}):" + Field.LIVE);
 
-    private final CopyContext context;
+    private final CopyOptions options;
+    private final Clocks clocks;
     private final TargetStore store;
     private final CopyMetadata metadata;
     private final int shardNumber;
 
     /** @param shardNumber of the source shard, or {@link #ALL_SHARDS} */
-    public SourceLossGuard(CopyContext context, TargetStore store, int shardNumber) {
-        this.context = context;
+    public SourceLossGuard(CopyOptions options, Clocks clocks, TargetStore store, int shardNumber) {
+        this.options = options;
+        this.clocks = clocks;
         this.store = store;
         this.metadata = new CopyMetadata(store, shardNumber);
         this.shardNumber = shardNumber;
@@ -47,7 +50,7 @@ public final class SourceLossGuard {
      */
     public void arm(Deployment source, Map<Integer, SourceProcess> primaries)
             throws RetryLaterException, InterruptedException {
-        long nowMillis = context.wallClockMillis().getAsLong();
+        long nowMillis = clocks.nowMillis();
         for (Map.Entry<Integer, SourceProcess> shard : primaries.entrySet()) {
             CopyMetadata shardMetadata = new CopyMetadata(store, shard.getKey());
             shardMetadata.write(
@@ -63,7 +66,7 @@ public final class SourceLossGuard {
     }
 
     private boolean isOwnShard(int shard) {
-        return shardNumber == ALL_SHARDS ? context.options().member.owns(shard) : shard == shardNumber;
+        return shardNumber == ALL_SHARDS ? options.member.owns(shard) : shard == shardNumber;
     }
 
     /** The primaries of all shards when each was last live; empty if none ever was. */
@@ -106,7 +109,7 @@ public final class SourceLossGuard {
 
     /** Whether the user has accepted a loss since the shard last became live. */
     public boolean isLossAccepted() throws RetryLaterException, InterruptedException {
-        return context.options().acceptsLossUpTo.isAfter(Instant.ofEpochMilli(liveAtMillis()));
+        return options.acceptsLossUpTo.isAfter(Instant.ofEpochMilli(liveAtMillis()));
     }
 
     /** Whether an earlier check has found a loss. Applications may have recreated the keys since, but their values are still lost. */
@@ -130,8 +133,7 @@ public final class SourceLossGuard {
 
     /** The option that accepts the losses so far, and no later one. */
     public String acceptOption() throws RetryLaterException, InterruptedException {
-        return "--accept-loss "
-                + Instant.ofEpochMilli(Math.max(context.wallClockMillis().getAsLong(), liveAtMillis() + 1));
+        return "--accept-loss " + Instant.ofEpochMilli(Math.max(clocks.nowMillis(), liveAtMillis() + 1));
     }
 
     /**

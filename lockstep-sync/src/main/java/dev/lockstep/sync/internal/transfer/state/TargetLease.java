@@ -8,12 +8,16 @@ import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.target.Fence;
+import dev.lockstep.sync.internal.transfer.target.TargetAccess;
+import dev.lockstep.sync.internal.transfer.target.WriteLease;
 import dev.lockstep.topology.Message;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
 import java.security.SecureRandom;
 import java.time.Instant;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -27,7 +31,7 @@ import org.slf4j.LoggerFactory;
  * <p>Copies with {@code --copy-name} may share a target, and each has its own lease. A copy may also be divided by slots among several
  * processes, its members. Each member then has a lease, in addition to the lease of the whole copy.
  */
-public final class TargetLease {
+public final class TargetLease implements WriteLease {
     /* A paused process does not know that its lease has expired, and its requests may still be in transit. The class Fence keeps the
      * target from executing them.
      * The lease is in slot 0 of the target, where a failover may lose it. A renewal handles these cases:
@@ -64,13 +68,17 @@ public final class TargetLease {
     /** Why this process lost the target; null if it has not. */
     private volatile @Nullable String lostReason;
 
-    /** Each instance gets a random ID, which distinguishes several runs within one process. */
-    TargetLease(ServerAccess target, CopyRegistry registry, CopyOptions options, LongSupplier wallClockMillis) {
+    /**
+     * Each instance gets a random ID, which distinguishes several runs within one process.
+     *
+     * @param source names the source in the target's list of copies, without secrets
+     */
+    public TargetLease(ServerAccess target, String source, CopyOptions options, LongSupplier wallClockMillis) {
         this.wallClockMillis = wallClockMillis;
         this.target = target;
         this.pin = new TargetPin(target, options);
         this.options = options;
-        this.registry = registry;
+        this.registry = new CopyRegistry(options.selection, source);
         this.metadataKeys = registry.metadataKeys();
         this.instanceId = Long.toHexString(new SecureRandom().nextLong());
         this.membership = new Membership(options);
@@ -90,6 +98,12 @@ public final class TargetLease {
         }
     }
 
+    /** Creates the access through which this process writes while it holds the lease. */
+    public TargetAccess newAccess(Consumer<String> warnings, LongSupplier nanoClock) {
+        Fence fence = new Fence(this, metadataKeys, options.allowsUnfencedTarget, warnings);
+        return new TargetAccess(target, options.selection, fence, options.newThrottle(nanoClock), nanoClock);
+    }
+
     /** This process, as the lease names it. */
     public String owner() {
         return owner;
@@ -107,16 +121,23 @@ public final class TargetLease {
         return pin;
     }
 
+    @Override
     public Member member() {
         return options.member;
     }
 
-    /** The prefix of the client names of the connections that write. */
+    @Override
     public String connectionNamePrefix() {
         return CLIENT_NAME_PREFIX + (metadataKeys.isNamed() ? metadataKeys.name() + ":" : "")
                 + membership.connectionLabel() + epoch + "-" + instanceId;
     }
 
+    @Override
+    public boolean isOfOtherMember(String connectionName) {
+        return membership.isOfOtherMember(connectionName);
+    }
+
+    @Override
     public boolean isOfThisCopy(String connectionName) {
         return metadataKeys.isNamed()
                 ? connectionName.startsWith(CLIENT_NAME_PREFIX + metadataKeys.name() + ":")
@@ -224,6 +245,7 @@ public final class TargetLease {
     }
 
     /** Checks that new connections have reached the deployment in which the lease was just renewed. */
+    @Override
     public void requireSameTarget(List<ServerConnection> nodes) throws RetryLaterException, InterruptedException {
         List<Reply> replies = ServerConnection.callEach(
                 nodes, target.isSharded() ? TargetIdentity.CLUSTER_NODES : RespCommand.of("GET", leaseKey));
@@ -237,6 +259,7 @@ public final class TargetLease {
         }
     }
 
+    @Override
     public void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
         String holder = node.call("GET", leaseKey).string();
         if (holder == null && verifyMayReacquire(node)) {

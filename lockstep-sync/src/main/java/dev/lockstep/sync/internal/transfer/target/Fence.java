@@ -3,12 +3,10 @@ package dev.lockstep.sync.internal.transfer.target;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
-import dev.lockstep.sync.Member;
+import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.transfer.server.ClientLine;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
-import dev.lockstep.sync.internal.transfer.state.TargetLease;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -44,7 +42,7 @@ public final class Fence {
     /** Precedes the writer's number in a client name.  */
     private static final String WRITER_NUMBER_SEPARATOR = "/";
 
-    private final TargetLease lease;
+    private final WriteLease lease;
     private final Permits permits;
     private final boolean allowsUnfenced;
     private final Consumer<String> warnings;
@@ -56,15 +54,15 @@ public final class Fence {
     private volatile boolean usesPermits = true;
 
     /** @param allowsUnfenced whether a writer is admitted although no successor could fence it */
-    public Fence(TargetLease lease, boolean allowsUnfenced, Consumer<String> warnings) {
+    public Fence(WriteLease lease, MetadataKeys metadataKeys, boolean allowsUnfenced, Consumer<String> warnings) {
         this.allowsUnfenced = allowsUnfenced;
         this.lease = lease;
-        this.permits = new Permits(lease.registry().metadataKeys());
+        this.permits = new Permits(metadataKeys);
         this.warnings = warnings;
     }
 
-    Member member() {
-        return lease.member();
+    WriteLease lease() {
+        return lease;
     }
 
     /**
@@ -159,7 +157,6 @@ public final class Fence {
             showsNames |= ownName.equals(name);
             if (name != null && id != null && lease.isOfThisCopy(name) && isFormerWriter(name)) {
                 kills.add(kill(id));
-                
             }
         }
         if (mayKill) {
@@ -169,12 +166,12 @@ public final class Fence {
     }
 
     private boolean isFormerWriter(String writer) {
-        return !openWriterNames.contains(writer) && !lease.membership().isOfOtherMember(writer);
+        return !openWriterNames.contains(writer) && !lease.isOfOtherMember(writer);
     }
 
     private void warnOfLateWrites(ServerConnection node) {
         warnings.accept("Target node " + node + " rejects CLIENT KILL, so it may still execute writes from "
- + "a connection that was lost. These writes could overwrite newer data. Run lockstep verify once that connection"
+                + "a connection that was lost. These writes could overwrite newer data. Run lockstep verify once that connection"
                 + " has closed on the server");
     }
 
@@ -199,9 +196,9 @@ public final class Fence {
     }
 
     /** Revokes the permits of this process, which may have lost the lease. */
-    public void revokeOwnPermits(CopyContext context) throws RetryLaterException, InterruptedException {
+    public void revokeOwnPermits(TargetAccess access) throws RetryLaterException, InterruptedException {
         if (permits.hasGranted()) {
-            try (TargetNodes primaries = TargetNodes.openWithoutLease(context)) {
+            try (TargetNodes primaries = access.connectWithoutLease()) {
                 permits.revoke(
                         primaries, name -> name.startsWith(lease.connectionNamePrefix() + WRITER_NUMBER_SEPARATOR));
             }

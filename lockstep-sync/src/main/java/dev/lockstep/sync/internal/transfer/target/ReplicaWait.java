@@ -6,7 +6,6 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.server.ServerFacts;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Position;
@@ -33,26 +32,26 @@ public final class ReplicaWait {
     /** Matches the errors with which a primary that has become a replica answers WAIT. */
     private static final Pattern DEMOTED = Pattern.compile("(?i)(replica|slave) instances|UNBLOCKED");
 
-    private final CopyContext context;
+    private final TargetAccess access;
     private final List<TargetNode> primaries;
 
     private final List<CompletableFuture<Reply>> pendingWaits = new ArrayList<>();
     private final List<Integer> requiredAcks = new ArrayList<>();
 
-    private ReplicaWait(CopyContext context, List<TargetNode> primaries) {
-        this.context = context;
+    private ReplicaWait(TargetAccess access, List<TargetNode> primaries) {
+        this.access = access;
         this.primaries = primaries;
     }
 
     /** Writes one key on each connection, so that WAIT covers them all. */
-    public static ReplicaWait create(TargetNodes primaries, CopyContext context)
-            throws RetryLaterException, InterruptedException {
+    public static ReplicaWait create(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         // One connection per primary, plus the connection that writes the copy's progress.
         List<TargetNode> all = primaries.allWithRecordsNode();
         ServerConnection.callEach(
                 all.stream().map(TargetNode::connection).toList(),
-                i -> RespCommand.of("SET", context.metadataKeys().waitMarkerKey(primaries.anySlotOf(all.get(i))), "1"));
-        return new ReplicaWait(context, all);
+                i -> RespCommand.of(
+                        "SET", primaries.metadataKeys().waitMarkerKey(primaries.anySlotOf(all.get(i))), "1"));
+        return new ReplicaWait(primaries.access(), all);
     }
 
     /** Deletes the keys that {@link #create} writes. */
@@ -76,7 +75,7 @@ public final class ReplicaWait {
 
     /** The replicas of a primary that can be expected to acknowledge what it has. */
     private List<Node> replicasOf(TargetNode primary) {
-        Shard shard = context.target().shardOf(primary.address());
+        Shard shard = access.servers().shardOf(primary.address());
         return shard == null
                 ? List.of()
                 : shard.replicas().stream()
@@ -112,7 +111,7 @@ public final class ReplicaWait {
     /** Whether the topology has seen the replicas at these {@link #readPositions positions}, or beyond. */
     public boolean haveReplicasReached(List<Position> positions) {
         for (int i = 0; i < primaries.size(); i++) {
-            if (context.target().shardOf(primaries.get(i).address()) == null) {
+            if (access.servers().shardOf(primaries.get(i).address()) == null) {
                 return false;
             }
             Position required = positions.get(i);
@@ -174,7 +173,7 @@ public final class ReplicaWait {
 
     /** Waits until the replicas hold everything written so far. */
     public void await() throws RetryLaterException, InterruptedException {
-        long startNanos = context.nowNanos();
+        long startNanos = access.nowNanos();
         // An outstanding WAIT does not cover later writes, so its result is discarded.
         if (isPending()) {
             awaitReplies();
@@ -190,16 +189,16 @@ public final class ReplicaWait {
             if (lost) {
                 throw new RetryLaterException(Message.of("sync.target.wait-disconnected"));
             }
-        } while (context.nowNanos() - startNanos < context.timeout().toNanos());
+        } while (access.nowNanos() - startNanos < access.timeout().toNanos());
         throw new RetryLaterException(
-                Message.of("sync.target.replica-lag", context.timeout().toMillis()));
+                Message.of("sync.target.replica-lag", access.timeout().toMillis()));
     }
 
     private void awaitReplies() throws RetryLaterException, InterruptedException {
         try {
             CompletableFuture.allOf(pendingWaits.toArray(CompletableFuture<?>[]::new))
                     .exceptionally(lost -> null)
-                    .get(context.timeout().toNanos(), TimeUnit.NANOSECONDS);
+                    .get(access.timeout().toNanos(), TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {
             throw new RetryLaterException(Message.of("sync.target.wait-timeout"));
         }

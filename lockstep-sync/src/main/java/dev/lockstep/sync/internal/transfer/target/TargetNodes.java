@@ -15,7 +15,6 @@ import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.server.ServerFacts;
 import dev.lockstep.sync.internal.transfer.server.ServerLink;
 import dev.lockstep.sync.internal.transfer.server.ShardNodes;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
@@ -29,7 +28,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
-import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -44,6 +42,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     private static final String CONTROL_CLIENT_NAME = "lockstep-keeper";
 
+    private final TargetAccess access;
     private final ServerAccess target;
     private final boolean sharded;
 
@@ -51,8 +50,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private final TargetNode[] bySlot;
     private final List<TargetNode> all;
     private final TargetNode recordsNode;
-    private final KeySelection selection;
-    private final Supplier<RdbFormat> format;
+
     /**
      * Blocks (fences) the connections of earlier instances and processes, so that their delayed writes are never executed. It identifies
      * them by client name.
@@ -66,21 +64,21 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     /** The last topology in which all nodes were primaries. */
     private @Nullable Topology checkedTopology;
 
-    private TargetNodes(CopyContext context) throws RetryLaterException {
-        this.target = context.target();
-        this.selection = context.selection();
-        this.format = context::targetFormat;
+    private TargetNodes(TargetAccess access) throws RetryLaterException {
+        this.target = access.servers();
+
+        this.access = access;
         this.sharded = target.isSharded();
         List<NodeAddress> owners = slotOwners(target);
         // Limits the unanswered bytes of all these connections together.
-        RequestBudget budget = new RequestBudget(context.memory());
-        this.recordsNode = context.newUnconnectedNode(owners.get(0), budget);
+        RequestBudget budget = new RequestBudget(access.memory());
+        this.recordsNode = access.newUnconnectedNode(owners.get(0), budget);
         for (NodeAddress owner : owners) {
-            byNode.computeIfAbsent(owner, node -> context.newUnconnectedNode(node, budget));
+            byNode.computeIfAbsent(owner, node -> access.newUnconnectedNode(node, budget));
         }
         this.bySlot = owners.stream().map(byNode::get).toArray(TargetNode[]::new);
         this.all = List.copyOf(byNode.values());
-        this.fence = context.fence();
+        this.fence = access.fence();
         this.clientName = fence.registerWriter();
     }
 
@@ -106,25 +104,22 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return owners;
     }
 
-    /**
-     * Connects to all primaries for writing. This process must hold the lease (the target's expiring lock key). Former writers are fenced:
-     * their late requests will not be executed.
-     */
-    public static TargetNodes open(CopyContext context) throws RetryLaterException, InterruptedException {
-        TargetNodes primaries = new TargetNodes(context);
+    static TargetNodes open(TargetAccess access) throws RetryLaterException, InterruptedException {
+        TargetNodes primaries = new TargetNodes(access);
         List<TargetNode> nodes = primaries.allWithRecordsNode();
         try {
-            connect(nodes, context, primaries.clientName);
+            connect(nodes, access, primaries.clientName);
             // A Valkey in import mode expires no keys for a client that sends this. Other servers refuse it.
             nodes.forEach(primary -> primary.link().call(RespCommand.of("CLIENT", "IMPORT-SOURCE", "ON")));
+            WriteLease lease = primaries.fence.lease();
             ServerConnection records = primaries.recordsConnection();
-            context.lease().renew(records); // only the lease holder may fence others
-            context.lease().requireSameTarget(primaries.connections());
-            context.setBacklenForm(BacklenForm.of(primaries.readFacts().stream()
+            lease.renew(records); // only the lease holder may fence others
+            lease.requireSameTarget(primaries.connections());
+            access.setBacklenForm(BacklenForm.of(primaries.readFacts().stream()
                     .map(facts -> ServerVersion.of(facts.info()))
                     .toList()));
-            context.fence().admit(primaries);
-            context.lease().renew(records); // again, now that a successor can find and fence these connections
+            primaries.fence.admit(primaries);
+            lease.renew(records); // again, now that a successor can find and fence these connections
             primaries.isAdmitted = true;
             return primaries;
         } finally {
@@ -134,41 +129,41 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         }
     }
 
-    /** Connections to all primaries that carry no copied data. */
-    public static TargetNodes openWithoutLease(CopyContext context) throws RetryLaterException, InterruptedException {
-        TargetNodes primaries = new TargetNodes(context);
-        connect(primaries.allWithRecordsNode(), context, CONTROL_CLIENT_NAME);
+    static TargetNodes openWithoutLease(TargetAccess access) throws RetryLaterException, InterruptedException {
+        TargetNodes primaries = new TargetNodes(access);
+        connect(primaries.allWithRecordsNode(), access, CONTROL_CLIENT_NAME);
         return primaries;
     }
 
     /** A single connection that carries no copied data. */
-    public static TargetNode open(NodeAddress node, CopyContext context) throws RetryLaterException, InterruptedException {
-        TargetNode primary = context.newUnconnectedNode(node, new RequestBudget(context.memory()));
-        connect(List.of(primary), context, CONTROL_CLIENT_NAME);
+    public static TargetNode open(NodeAddress node, TargetAccess access)
+            throws RetryLaterException, InterruptedException {
+        TargetNode primary = access.newUnconnectedNode(node, new RequestBudget(access.memory()));
+        connect(List.of(primary), access, CONTROL_CLIENT_NAME);
         return primary;
     }
 
-    private static void connect(List<TargetNode> primaries, CopyContext context, String clientName)
+    private static void connect(List<TargetNode> primaries, TargetAccess access, String clientName)
             throws RetryLaterException, InterruptedException {
         List<CompletableFuture<ServerLink>> links = primaries.stream()
-                .map(primary -> context.target().openLink(primary.address(), clientName, primary))
+                .map(primary -> access.servers().openLink(primary.address(), clientName, primary))
                 .toList();
         ServerAccess.initializeAllOrClose(links, i -> {
-            ServerLink link = awaitLink(primaries.get(i).address(), links.get(i), context);
-            link.setExpiryQuery(context.expiryQuery());
+            ServerLink link = awaitLink(primaries.get(i).address(), links.get(i), access);
+            link.setExpiryQuery(access.expiryQuery());
             link.keepAlive();
             primaries.get(i).setLink(link);
         });
     }
 
-    private static ServerLink awaitLink(NodeAddress node, CompletableFuture<ServerLink> link, CopyContext context)
+    private static ServerLink awaitLink(NodeAddress node, CompletableFuture<ServerLink> link, TargetAccess access)
             throws RetryLaterException, InterruptedException {
         try {
-            return ServerAccess.await(link, node, context.timeout());
+            return ServerAccess.await(link, node, access.timeout());
         } catch (RetryLaterException e) {
             if (link.isCompletedExceptionally()) {
                 // Reports the node to the topology discovery as possibly down.
-                context.target().suspect(node, String.valueOf(e.getMessage()));
+                access.servers().suspect(node, String.valueOf(e.getMessage()));
             }
             throw e;
         }
@@ -286,22 +281,26 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return nodes;
     }
 
+    TargetAccess access() {
+        return access;
+    }
+
     public MetadataKeys metadataKeys() {
-        return selection.metadataKeys();
+        return access.metadataKeys();
     }
 
     /** This process's identity among the processes that share the copy. */
     public Member member() {
-        return fence.member();
+        return fence.lease().member();
     }
 
     /** The format that RESTORE takes. */
     public RdbFormat format() {
-        return format.get();
+        return access.format();
     }
 
     public KeySelection selection() {
-        return selection;
+        return access.selection();
     }
 
     /** Any slot that this node owns. */

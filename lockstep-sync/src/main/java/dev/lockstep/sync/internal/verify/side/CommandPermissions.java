@@ -1,13 +1,12 @@
 package dev.lockstep.sync.internal.verify.side;
 
-import dev.lockstep.sync.internal.verify.scan.QuickPass;
 import dev.lockstep.topology.internal.ErrorCode;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Finds out which of the {@link QuickPass}'s commands one server allows, by trying each once. Operators alert on refused commands, so it
+ * Finds out which of the quick pass's commands one server allows, by trying each once. Operators alert on refused commands, so it
  * tries no further command after the first refusal. Thread-safe.
  */
 public final class CommandPermissions {

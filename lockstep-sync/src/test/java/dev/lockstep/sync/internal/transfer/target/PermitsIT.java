@@ -11,9 +11,9 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
-import dev.lockstep.sync.internal.transfer.state.CopyContext;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
 import dev.lockstep.sync.internal.transfer.state.LeaseKeeper;
+import dev.lockstep.sync.internal.transfer.state.TargetLease;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.NetworkThreads;
@@ -45,10 +45,11 @@ class PermitsIT {
             target.primaries()
                     .forEach(node ->
                             node.command("ACL", "SETUSER", "default", "-client", "+client|setname", "+client|id"));
-            CopyContext context = new CopyContext(
-                    access, "test", new CopyOptions(), warnings::add, System::nanoTime, System::currentTimeMillis);
-            try (LeaseKeeper keeper = LeaseKeeper.start(context);
-                    TargetNodes former = context.connect()) {
+            CopyOptions options = new CopyOptions();
+            TargetLease lease = new TargetLease(access, "test", options, System::currentTimeMillis);
+            TargetAccess targetAccess = lease.newAccess(warnings::add, System::nanoTime);
+            try (LeaseKeeper keeper = LeaseKeeper.start(targetAccess, lease, options);
+                    TargetNodes former = targetAccess.connect()) {
                 for (TargetNode primary : former.all()) {
                     primary.connection().selectDatabase(sharded ? 0 : 3);
                     assertThat(primary.connection().callAll(increments(former, primary)))
@@ -59,8 +60,8 @@ class PermitsIT {
                 long executed = calls(target, "incr");
                 assertThat(executed).isEqualTo(KEYS);
 
-                context.fence().onWriterClosed(former, true);
-                context.connect().close();
+                targetAccess.fence().onWriterClosed(former, true);
+                targetAccess.connect().close();
                 long transactions = calls(target, "exec");
                 for (TargetNode primary : former.all()) {
                     primary.connection().sendAll(increments(former, primary));
