@@ -47,7 +47,7 @@ final class TargetCheck implements DryRunSink {
      * Collects the required commands, and tests in batches that the target permits them, without running them. {@code verifyPending} tests
      * the last batch.
      */
-    private final TargetPermissionProbe permissions;
+    private final LoadPermissions permissions;
 
     private final TargetSizeLimits sizeLimits;
     private final MemoryEstimator memory;
@@ -71,7 +71,7 @@ final class TargetCheck implements DryRunSink {
         this.targetAccess = targetAccess;
         this.options = options;
 
-        this.permissions = new TargetPermissionProbe(primaries, targetAccess, warnings);
+        this.permissions = new LoadPermissions(primaries, targetAccess, warnings);
         this.sizeLimits = new TargetSizeLimits(warnings);
         this.memory = memory;
         this.resolver = new CommandResolver(primaries.recordsConnection());

@@ -5,6 +5,7 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.sync.internal.transfer.server.NoTouch;
+import dev.lockstep.sync.internal.transfer.server.Primaries;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.RoundTripTime;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
@@ -32,7 +33,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -50,10 +50,14 @@ final class SourcePrimaries implements AutoCloseable {
     private static final RespCommand NODES = RespCommand.of("CLUSTER", "NODES");
 
     /** @param process the identity of the server process at connect time */
-    record Primary(String shard, ServerConnection connection, SourceProcess process) {
+    record Primary(String shard, ServerConnection connection, SourceProcess process) implements Primaries.Connection {
         NodeAddress address() {
             return connection.node();
-        }
+}
+
+@Override public RoundTripTime roundTripTime() { return connection.roundTripTime(); }
+
+@Override public void close() { connection.close(); }
     }
 
     /** Commands for one database of one primary. */
@@ -61,7 +65,7 @@ final class SourcePrimaries implements AutoCloseable {
 
     private final ServerAccess source;
     private final BitSet slots;
-    private final List<Primary> primaries = new CopyOnWriteArrayList<>();
+    private final Primaries<String, Primary> byShard = new Primaries<>();
     /** Each primary's latest CLUSTER NODES reply, parsed. */
     private final Map<Primary, SlotView> views = new HashMap<>();
 
@@ -93,7 +97,7 @@ final class SourcePrimaries implements AutoCloseable {
                 connect(entry.getKey(), entry.getValue(), null);
             }
         }
-        if (primaries.isEmpty()) {
+        if (primaries().isEmpty()) {
             throw new RetryLaterException(
                     Message.of("sync.source.slots-unowned", SlotRange.abbreviate(SlotRange.of(slots))));
         }
@@ -127,7 +131,8 @@ final class SourcePrimaries implements AutoCloseable {
                             .call(node.info() == null ? ROLE_AND_RUN_ID : ROLE)
                             .info());
             hidesReplicationId |= node.info() == null;
-            kept = primaries.add(new Primary(shard.name(), connection, process));
+            byShard.put(shard.name(), new Primary(shard.name(), connection, process));
+kept = true;
             return true;
         } finally {
             if (!kept) {
@@ -144,8 +149,7 @@ final class SourcePrimaries implements AutoCloseable {
         List<Map.Entry<Shard, Node>> candidates =
                 new ArrayList<>(currentPrimaries().entrySet());
         candidates.removeIf(entry -> !entry.getValue().reachable()
-                || primaries.stream()
-                        .anyMatch(known -> known.shard().equals(entry.getKey().name())));
+                || byShard.get(entry.getKey().name()) != null);
         candidates.sort(Comparator.comparing(entry ->
                 nodeIds.stream().noneMatch(id -> id.startsWith(entry.getKey().name()))));
         for (Map.Entry<Shard, Node> entry : candidates) {
@@ -180,46 +184,42 @@ final class SourcePrimaries implements AutoCloseable {
             return List.of();
         }
         Set<String> needed = neededIds();
-        return primaries.stream()
+        return primaries().stream()
                 .filter(primary -> {
                     SlotView view = Objects.requireNonNull(views.get(primary));
                     return !view.ownedOrImporting().intersects(slots) && !needed.contains(view.id());
                 })
-                .limit(primaries.size() - 1L)
+                .limit(primaries().size() - 1L)
                 .toList();
     }
 
     /** Closes the connection. No scan may still need it. */
     void disconnect(Primary primary) {
-        primaries.remove(primary);
-        views.remove(primary);
-        primary.connection().close();
+        byShard.removeIf((_, known) -> known.equals(primary));
+        views.remove(primary); primary.close();
     }
 
-    List<Primary> primaries() {
-        return primaries;
+    List<Primary> primaries() { return byShard.all();
     }
 
     RoundTripTime maxRtt() {
-        return primaries.stream()
-                .map(primary -> primary.connection().roundTripTime())
-                .reduce(RoundTripTime.ZERO, RoundTripTime::max);
+        return byShard.roundTripTime();
     }
 
     List<NodeAddress> addresses() {
-        return primaries.stream().map(Primary::address).toList();
+        return primaries().stream().map(Primary::address).toList();
     }
 
     /** @throws RetryLaterException if a connection is lost, or the source has other primaries now */
     void checkConnections() throws RetryLaterException {
-        for (Primary primary : primaries) {
+        for (Primary primary : byShard) {
             if (primary.connection().isLost()) {
                 throw reportFailure(primary, Message.of("sync.source.connection-lost", primary.address()));
             }
         }
         Set<NodeAddress> current =
                 currentPrimaries().values().stream().map(Node::address).collect(Collectors.toSet());
-        if (!current.containsAll(addresses()) || (coversAllSlots() && current.size() != primaries.size())) {
+        if (!current.containsAll(addresses()) || (coversAllSlots() && current.size() != primaries().size())) {
             throw new RetryLaterException(Message.of("sync.source.primaries-changed"));
         }
     }
@@ -259,7 +259,7 @@ final class SourcePrimaries implements AutoCloseable {
 
     /** Each primary's reply to one command, in the order of {@link #primaries}. */
     List<Reply> executeOnAll(RespCommand command) throws RetryLaterException, InterruptedException {
-        return execute(primaries.stream()
+        return execute(primaries().stream()
                         .map(primary -> new Request(primary, 0, List.of(command)))
                         .toList())
                 .stream()
@@ -272,7 +272,7 @@ final class SourcePrimaries implements AutoCloseable {
         List<Reply> replies = executeOnAll(KEYSPACE);
         Map<Primary, List<Integer>> databases = new LinkedHashMap<>();
         for (int i = 0; i < replies.size(); i++) {
-            Primary primary = primaries.get(i);
+            Primary primary = primaries().get(i);
             databases.put(
                     primary,
                     Keyspace.of(primary.connection()
@@ -291,12 +291,12 @@ final class SourcePrimaries implements AutoCloseable {
      */
     void refreshSlots() throws RetryLaterException, InterruptedException {
         if (!source.isSharded()) {
-            Arrays.fill(ownerBySlot, primaries.get(0));
+            Arrays.fill(ownerBySlot, primaries().get(0));
             return;
         }
         for (Set<String> unknown = readViews(); !unknown.isEmpty(); unknown = readViews()) {
             if (coversAllSlots() || !connectToOneOf(unknown)) {
-                throw reportFailure(primaries.get(0), Message.of("sync.source.unknown-primary"));
+                throw reportFailure(primaries().get(0), Message.of("sync.source.unknown-primary"));
             }
             ownerChanges++;
         }
@@ -316,7 +316,7 @@ final class SourcePrimaries implements AutoCloseable {
     private Set<String> readViews() throws RetryLaterException, InterruptedException {
         List<Reply> replies = executeOnAll(NODES);
         for (int i = 0; i < replies.size(); i++) {
-            Primary primary = primaries.get(i);
+            Primary primary = primaries().get(i);
             SlotView view = SlotView.of(primary.connection().requireSuccess(replies.get(i), NODES), primary.address());
             SlotView before = views.put(primary, view);
             if (before != null) {
@@ -385,7 +385,7 @@ final class SourcePrimaries implements AutoCloseable {
 
     @Override
     public void close() {
-        primaries.forEach(primary -> primary.connection().close());
+        byShard.close();
     }
 
     /** The requests for one primary. It leaves database 0 selected. */

@@ -7,8 +7,8 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.copy.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.copy.keywise.SourcePrimaries.Request;
 import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.Scan;
 import dev.lockstep.sync.internal.transfer.server.ScanPage;
-import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Map;
@@ -16,12 +16,12 @@ import java.util.Map;
 /** Scans the keys of some primaries of the source, page by page. Confined to one thread. */
 final class SourceScan {
 
-    private record PrimaryDatabase(Primary primary, int database) {}
+    private record PrimaryScan(Primary primary, Scan scan) {}
 
     private final SourcePrimaries source;
     private final KeySelection selection;
-    private final ArrayDeque<PrimaryDatabase> remaining = new ArrayDeque<>();
-    private String cursor = ScanPage.START;
+    private final ArrayDeque<PrimaryScan> remaining = new ArrayDeque<>();
+    
 
     /** @param databases of each primary that is to be scanned */
     SourceScan(SourcePrimaries source, Map<Primary, List<Integer>> databases, KeySelection selection) {
@@ -29,7 +29,7 @@ final class SourceScan {
         this.selection = selection;
         databases.forEach((primary, numbers) -> numbers.stream()
                 .filter(selection::hasDatabase)
-                .forEach(database -> remaining.add(new PrimaryDatabase(primary, database))));
+                .forEach(database -> remaining.add(new PrimaryScan(primary, new Scan(database, selection.filter().scanPattern())))));
     }
 
     boolean isDone() {
@@ -38,23 +38,12 @@ final class SourceScan {
 
     /** Scans about {@code count} more keys, and returns the selected ones. A copy's metadata keys are never included. */
     List<DatabaseKey> nextPage(int count) throws RetryLaterException, InterruptedException {
-        PrimaryDatabase current = remaining.element();
-        ScanPage page = scan(current, count);
-        cursor = page.cursor();
-        if (page.isLast()) {
-            remaining.remove();
-        }
-        return page.keys().stream()
-                .map(key -> DatabaseKey.of(current.database(), key))
-                .filter(selection::selectsUserKey)
-                .toList();
-    }
-
-    private ScanPage scan(PrimaryDatabase current, int count) throws RetryLaterException, InterruptedException {
-        ServerConnection node = current.primary().connection();
-        RespCommand scan = ScanPage.command(cursor, count, selection.filter().scanPattern());
-        List<List<Reply>> replies =
-                source.execute(List.of(new Request(current.primary(), current.database(), List.of(scan))));
-        return ScanPage.of(node.requireSuccess(replies.get(0).get(0), scan), node.node());
-    }
+        Primary primary = remaining.element().primary();
+Scan scan = remaining.element().scan();
+RespCommand command = scan.command(count);
+Reply reply = source.execute(List.of(new Request(primary, scan.database(), List.of(command)))).getFirst().getFirst();
+List<byte[]> keys = scan.advance(ScanPage.of(primary.connection().requireSuccess(reply, command), primary.address()));
+if (scan.isDone()) { remaining.remove(); }
+return keys.stream().map(key -> DatabaseKey.of(scan.database(), key)).filter(selection::selectsUserKey).toList();
+}
 }

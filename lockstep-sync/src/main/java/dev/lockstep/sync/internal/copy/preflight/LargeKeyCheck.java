@@ -10,7 +10,7 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.transfer.server.Reply;
-import dev.lockstep.sync.internal.transfer.server.ScanPage;
+import dev.lockstep.sync.internal.transfer.server.Scan;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.server.ServerFacts;
@@ -74,17 +74,16 @@ final class LargeKeyCheck {
             if (!selection.hasDatabase(database)) {
                 continue;
             }
-            String cursor = ScanPage.START;
+            Scan scan = new Scan(database);
             do {
                 if (pages++ == maxPages) {
                     isIncomplete = true;
                     return;
                 }
-                ScanPage page = node.scan(database, cursor);
-                cursor = page.cursor();
-                scannedKeys += page.keys().size();
-                measure(node, database, page.keys());
-            } while (!cursor.equals(ScanPage.START));
+                List<byte[]> page = scan.next(node);
+                scannedKeys += page.size();
+                measure(node, database, page);
+            } while (!scan.isDone());
         }
     }
 

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.copy.preflight;
 
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.key.MetadataKeys;
+import dev.lockstep.sync.internal.transfer.server.PermissionProbe;
 import dev.lockstep.sync.internal.transfer.server.ServerFacts;
 import java.util.ArrayList;
 import java.util.List;
@@ -162,10 +163,6 @@ public final class RequiredCommands {
 
     private RequiredCommands() {}
 
-    /** The name of a command in an ACL. {@code CLIENT} has its subcommand, since a service grants only some of them. */
-    static String aclName(RespCommand command) {
-        return (command.argEquals(0, "CLIENT") ? "client|" + command.text(1) : command.name()).toLowerCase(Locale.ROOT);
-    }
 
     /** Shortens a list of commands: replaces many write commands by their ACL category. */
     static List<String> summarize(List<String> commands) {
@@ -196,7 +193,7 @@ public final class RequiredCommands {
 
     /** The source's commands that a copy can do without, as {@link ServerFacts.Permissions} names them. */
     static Set<String> optionalAtSource() {
-        return KEY_REPAIR_COMMANDS.stream().map(RequiredCommands::aclName).collect(Collectors.toSet());
+        return KEY_REPAIR_COMMANDS.stream().map(PermissionProbe::aclName).collect(Collectors.toSet());
     }
 
     /** @param slot one that the node owns */

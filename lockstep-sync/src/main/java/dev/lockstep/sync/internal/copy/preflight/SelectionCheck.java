@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.copy.preflight;
 
 import dev.lockstep.format.internal.command.KeySelection;
-import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.ErrorReplyException;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
@@ -9,7 +8,7 @@ import dev.lockstep.format.internal.key.KeyFilter;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
-import dev.lockstep.sync.internal.transfer.server.ScanPage;
+import dev.lockstep.sync.internal.transfer.server.Scan;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
@@ -79,16 +78,10 @@ public final class SelectionCheck {
         if (filter.isAll()) {
             return true;
         }
-        ScanPage page = new ScanPage(ScanPage.START, List.of());
-        do {
-            RespCommand scan = ScanPage.command(page.cursor(), SCAN_COUNT, filter.scanPattern());
-            page = ScanPage.of(
-                    node.callInDatabase(database, List.of(scan), error -> false).get(0), node.node());
-            if (page.keys().stream().anyMatch(filter::selectsUserKey)) {
-                return true;
-            }
-        } while (!page.isLast());
-        return false;
+        for (Scan scan = new Scan(database, filter.scanPattern()); !scan.isDone(); ) {
+if (scan.next(node, SCAN_COUNT).stream().anyMatch(filter::selectsUserKey)) { return true; }
+}
+return false;
     }
 
     /**

@@ -4,15 +4,13 @@ import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
+import dev.lockstep.sync.internal.transfer.server.PermissionProbe;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.server.ServerFacts;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ServerVersion;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
-import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -22,8 +20,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class ServerInspection {
 
-    /** Commands that a transaction executes instead of queuing, so only {@code ACL DRYRUN} can try them. */
-    private static final Set<String> NOT_QUEUED = Set.of("multi", "exec", "psync", "replconf");
 
     private final ServerConnection server;
 
@@ -75,78 +71,9 @@ final class ServerInspection {
                         .toList();
     }
 
-    /**
-     * Finds which commands the user is denied, which the server lacks (absent), and which cannot be probed (unknown).
-     *
-     * <p>It uses {@code ACL DRYRUN} if available, and otherwise queues the commands in a transaction and discards it. If the user may not
-     * call DISCARD, the transaction lasts until the connection closes, so this must be the connection's last use.
-     */
-    ServerFacts.Permissions probePermissions(List<RespCommand> needed)
-            throws RetryLaterException, InterruptedException {
-        String user = Readiness.call(server, RespCommand.of("ACL", "WHOAMI")).string();
-        List<String> denied = new ArrayList<>();
-        List<String> absent = new ArrayList<>();
-        List<String> unknown = new ArrayList<>();
-        boolean keysDenied = false;
-        boolean hasDryRun = user != null && !(dryRun(user, RespCommand.of("PING")) instanceof Reply.Failure);
-        if (!hasDryRun && !(server.callOrError("MULTI") instanceof Reply.Status)) {
-            // Nothing can be probed, so only MULTI is reported as denied.
-            return new ServerFacts.Permissions(user, false, List.of("multi"), List.of(), List.of());
-        }
-        for (RespCommand command : needed) {
-            String name = RequiredCommands.aclName(command);
-            if (!hasDryRun && NOT_QUEUED.contains(name)) {
-                unknown.add(name);
-                continue;
-            }
-            Reply reply = hasDryRun ? dryRun(String.valueOf(user), command) : server.callOrError(command);
-            if (reply instanceof Reply.Failure failure && isSlotError(failure)) {
-                continue;
-            }
-            if (isKeyDenied(reply)) {
-                keysDenied = true;
-            } else if (reply instanceof Reply.Failure failure && !hasDryRun && failure.is(ErrorCode.NOPERM)) {
-                denied.add(name);
-            } else if (reply instanceof Reply.Failure failure && isUnknownCommand(failure)) {
-                absent.add(name);
-            } else if (reply instanceof Reply.Failure) {
-                unknown.add(name);
-            } else if (hasDryRun && !"OK".equals(reply.string())) {
-                denied.add(name);
-            }
-        }
-        if (!hasDryRun) {
-            server.callOrError("DISCARD");
-            unknown.removeAll(List.of("multi", "exec")); // MULTI was executed, and EXEC goes with it
-        }
-        return new ServerFacts.Permissions(
-                user,
-                keysDenied,
-                denied.stream().distinct().toList(),
-                absent.stream().distinct().toList(),
-                unknown.stream().distinct().toList());
-    }
-
-    /**
-     * Whether the error is about slots. That means the command is permitted, since a cluster node checks slots after the name and the
-     * permissions.
-     */
-    private static boolean isSlotError(Reply.Failure failure) {
-        return failure.code().isRedirect() || failure.text().startsWith("CROSSSLOT");
-    }
-
-    /** Whether the command may be called, but not for this key. */
-    private static boolean isKeyDenied(Reply reply) {
-        String text = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply.string());
-        return text.contains("permissions to access");
-    }
-
-    private static boolean isUnknownCommand(Reply.Failure failure) {
-        String text = failure.text().toLowerCase(Locale.ROOT);
-        return text.contains("not found") || text.contains("unknown command") || text.contains("unknown subcommand");
-    }
-
-    private Reply dryRun(String user, RespCommand command) throws RetryLaterException, InterruptedException {
-        return server.callOrError(command.prefixedWith("ACL", "DRYRUN", user));
-    }
+    /** This must be the connection's last use; see {@link PermissionProbe}. */
+ServerFacts.Permissions probePermissions(List<RespCommand> needed) throws RetryLaterException, InterruptedException {
+String user = Readiness.call(server, RespCommand.of("ACL", "WHOAMI")).string();
+return new PermissionProbe(server).classify(user, needed);
+}
 }

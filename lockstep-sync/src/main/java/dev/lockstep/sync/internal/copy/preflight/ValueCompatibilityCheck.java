@@ -15,7 +15,7 @@ import dev.lockstep.format.internal.rdb.RdbFormat;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.transfer.server.Reply;
-import dev.lockstep.sync.internal.transfer.server.ScanPage;
+import dev.lockstep.sync.internal.transfer.server.Scan;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
@@ -158,16 +158,15 @@ final class ValueCompatibilityCheck {
                 checksSets,
                 "stream",
                 checksStreams);
-        String cursor = ScanPage.START;
+        Scan scan = new Scan(database);
         do {
             if (pagesLeft-- <= 0) {
                 isIncomplete = true;
                 return;
             }
-            ScanPage page = node.scan(database, cursor);
-            cursor = page.cursor();
-            scannedKeys += page.keys().size();
-            List<byte[]> names = page.keys().stream()
+            List<byte[]> page = scan.next(node);
+            scannedKeys += page.size();
+            List<byte[]> names = page.stream()
                     .filter(name -> selection.selects(database, name))
                     .toList();
             List<Reply> types = callForEach(node, database, names, name -> RespCommand.of(ascii("TYPE"), name));
@@ -184,7 +183,7 @@ final class ValueCompatibilityCheck {
                 }
             }
             convertSmallValues(node, database, candidates);
-        } while (!cursor.equals(ScanPage.START));
+        } while (!scan.isDone());
     }
 
     private void convertSmallValues(ServerConnection node, int database, List<byte[]> names)

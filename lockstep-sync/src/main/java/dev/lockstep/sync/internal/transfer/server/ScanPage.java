@@ -1,12 +1,8 @@
 package dev.lockstep.sync.internal.transfer.server;
 
-import static dev.lockstep.format.internal.command.Resp.ascii;
-
-import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /**
  * One reply to {@code SCAN}.
@@ -18,13 +14,6 @@ public record ScanPage(String cursor, List<byte[]> keys) {
     /** The cursor of the first page. */
     public static final String START = "0";
 
-    /** @param match the pattern of the keys; null for all */
-    public static RespCommand command(String cursor, int count, byte @Nullable [] match) {
-        byte[] pageSize = ascii(Integer.toString(count));
-        return match == null
-                ? RespCommand.of(ascii("SCAN"), ascii(cursor), ascii("COUNT"), pageSize)
-                : RespCommand.of(ascii("SCAN"), ascii(cursor), ascii("COUNT"), pageSize, ascii("MATCH"), match);
-    }
 
     /** @throws OperatorNeededException if the reply has no cursor */
     public static ScanPage of(Reply reply, NodeAddress node) {

@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  * A blocking wrapper around an asynchronous connection to one server ({@code ServerLink}). It never reconnects. Callers can rely on
  * database 0 being selected, and must leave it selected. Confined to one thread.
  */
-public final class ServerConnection implements AutoCloseable {
+public final class ServerConnection implements Primaries.Connection {
 
     private static final RespCommand MULTI = RespCommand.of("MULTI");
     private static final RespCommand EXEC = RespCommand.of("EXEC");
@@ -33,7 +33,6 @@ public final class ServerConnection implements AutoCloseable {
     /** How many times per timeout {@link #awaitAll} checks whether any bytes were sent or received. */
     private static final int PROGRESS_CHECKS = 10;
 
-    private static final int PAGE_KEYS = 1_000;
 
     private final ServerLink link;
     private final Duration timeout;
@@ -52,7 +51,7 @@ public final class ServerConnection implements AutoCloseable {
         return link.isLost();
     }
 
-    public RoundTripTime roundTripTime() {
+    @Override public RoundTripTime roundTripTime() {
         return link.roundTripTime();
     }
 
@@ -246,21 +245,8 @@ public final class ServerConnection implements AutoCloseable {
         }
     }
 
-    /** About 1,000 keys of a database, from a cursor on. */
-    public ScanPage scan(int database, String cursor) throws RetryLaterException, InterruptedException {
-        return scan(database, cursor, PAGE_KEYS);
-    }
 
-    /** As {@link #scan(int, String)}, for a scan of all keys: the higher the latency, the more keys a page has. */
-    public ScanPage scanLargePage(int database, String cursor) throws RetryLaterException, InterruptedException {
-        return scan(database, cursor, roundTripTime().scaleBatchSize(PAGE_KEYS));
-    }
 
-    private ScanPage scan(int database, String cursor, int keys) throws RetryLaterException, InterruptedException {
-        RespCommand scan = ScanPage.command(cursor, keys, null);
-        return ScanPage.of(
-                callInDatabase(database, List.of(scan), error -> false).get(0), node());
-    }
 
     /** The databases that have keys. */
     public List<Keyspace> keyspace() throws RetryLaterException, InterruptedException {

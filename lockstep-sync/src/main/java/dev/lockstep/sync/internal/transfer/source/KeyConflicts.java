@@ -8,7 +8,7 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.KeyText;
 import dev.lockstep.sync.internal.transfer.server.Reply;
-import dev.lockstep.sync.internal.transfer.server.ScanPage;
+import dev.lockstep.sync.internal.transfer.server.Scan;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.ArrayList;
@@ -58,11 +58,10 @@ public final class KeyConflicts {
     private static void scan(
             ServerConnection node, int database, List<Integer> merged, KeySelection selection, Set<String> conflicts)
             throws RetryLaterException, InterruptedException {
-        String cursor = ScanPage.START;
+        Scan scan = new Scan(database);
         do {
-            ScanPage page = node.scanLargePage(database, cursor);
-            cursor = page.cursor();
-            List<byte[]> keys = page.keys().stream()
+            List<byte[]> page = scan.nextLarge(node);
+            List<byte[]> keys = page.stream()
                     .filter(key -> selection.selectsSourceKey(DatabaseKey.of(database, key)))
                     .toList();
             keys.stream()
@@ -76,7 +75,7 @@ public final class KeyConflicts {
                     conflicts.add(describeCollision(key, database, other));
                 }
             }
-        } while (!cursor.equals(ScanPage.START) && conflicts.size() <= MAX_REPORTED);
+        } while (!scan.isDone() && conflicts.size() <= MAX_REPORTED);
     }
 
     /** Those of these keys that exist in a database. */

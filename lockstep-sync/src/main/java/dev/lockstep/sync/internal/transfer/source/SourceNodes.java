@@ -6,6 +6,7 @@ import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.failure.SlotsMovedException;
+import dev.lockstep.sync.internal.transfer.server.Primaries;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.RoundTripTime;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
@@ -23,7 +24,6 @@ import dev.lockstep.topology.internal.ServerVersion;
 import dev.lockstep.topology.internal.SlotMigration;
 import java.time.Duration;
 import java.util.BitSet;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -45,7 +45,7 @@ public final class SourceNodes implements AutoCloseable {
     private final String connectionName;
     private final Duration timeout;
     private final @Nullable BitSet slotFilter;
-    private final Map<NodeAddress, ServerConnection> connected = new HashMap<>();
+    private final Primaries<NodeAddress, ServerConnection> connected = new Primaries<>();
 
     /** @param timeout for a connection, and for each reply */
     public SourceNodes(ServerAccess source, String connectionName, Duration timeout) {
@@ -192,9 +192,9 @@ public final class SourceNodes implements AutoCloseable {
 
     /** As {@link #connectionTo(Node)}, for several nodes at once. */
     public List<ServerConnection> connectionTo(List<Node> nodes) throws RetryLaterException, InterruptedException {
-        connected.values().removeIf(ServerConnection::isLost);
+        connected.removeIf((_, connection) -> connection.isLost());
         List<Node> missing = nodes.stream()
-                .filter(node -> !connected.containsKey(node.address()))
+                .filter(node -> connected.get(node.address()) == null)
                 .toList();
         source.connect(missing, connectionName, timeout)
                 .forEach(connection -> connected.put(connection.node(), connection));
@@ -204,14 +204,12 @@ public final class SourceNodes implements AutoCloseable {
     }
 
     public boolean isConnected() {
-        return !connected.isEmpty();
+        return !connected.all().isEmpty();
     }
 
     /** The longest round-trip time to any connected node. */
     public RoundTripTime roundTripTime() {
-        return connected.values().stream()
-                .map(ServerConnection::roundTripTime)
-                .reduce(RoundTripTime.ZERO, RoundTripTime::max);
+        return connected.roundTripTime();
     }
 
     /** Whether any node of a shard was last seen with a release before 7.0. It asks no server. */
@@ -240,7 +238,6 @@ public final class SourceNodes implements AutoCloseable {
 
     @Override
     public void close() {
-        connected.values().forEach(ServerConnection::close);
-        connected.clear();
+        connected.removeIf((_, _) -> true).forEach(ServerConnection::close);
     }
 }

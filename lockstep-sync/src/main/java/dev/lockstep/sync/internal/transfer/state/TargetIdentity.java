@@ -5,7 +5,7 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.internal.transfer.server.Reply;
-import dev.lockstep.sync.internal.transfer.server.ScanPage;
+import dev.lockstep.sync.internal.transfer.server.Scan;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.topology.internal.InfoText;
@@ -131,13 +131,9 @@ public record TargetIdentity(Set<String> ids) {
         if (node.keyspace().stream().anyMatch(line -> line.database() != 0)) {
             return true;
         }
-        ScanPage page = new ScanPage(ScanPage.START, List.of());
-        do {
-            page = node.scan(0, page.cursor());
-            if (!page.keys().stream().map(ByteBuffer::wrap).allMatch(MetadataKeys::isMetadataKey)) {
-                return true;
-            }
-        } while (!page.isLast());
-        return false;
+        for (Scan scan = new Scan(0); !scan.isDone(); ) {
+if (!scan.next(node).stream().map(ByteBuffer::wrap).allMatch(MetadataKeys::isMetadataKey)) { return true; }
+}
+return false;
     }
 }

@@ -5,7 +5,7 @@ import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.sync.internal.transfer.server.Reply;
-import dev.lockstep.sync.internal.transfer.server.ScanPage;
+import dev.lockstep.sync.internal.transfer.server.Scan;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.server.SlotView;
 import dev.lockstep.topology.Message;
@@ -36,7 +36,9 @@ public final class TargetKeyScan {
                 throws RetryLaterException, InterruptedException;
     }
 
-    private record NodeDatabase(TargetNode primary, int database) {}
+    private record NodeDatabase(TargetNode primary, Scan scan) {
+int database() { return scan.database(); }
+}
 
     private final TargetNodes primaries;
     private final BitSet slots;
@@ -46,7 +48,7 @@ public final class TargetKeyScan {
     private final PageHandler handler;
     private final ArrayDeque<NodeDatabase> remaining = new ArrayDeque<>();
     private final Map<TargetNode, BitSet> initialSlotsByNode;
-    private String cursor = ScanPage.START;
+    
 
     /**
      * Creates a scan of all selected databases.
@@ -119,14 +121,12 @@ public final class TargetKeyScan {
 
     private void scanPage(NodeDatabase location) throws RetryLaterException, InterruptedException {
         ServerConnection node = location.primary().connection();
-        ScanPage page = node.scanLargePage(location.database(), cursor);
-        cursor = page.cursor();
-        List<byte[]> keys = new ArrayList<>(page.keys());
+        List<byte[]> keys = new ArrayList<>(location.scan().nextLarge(node));
         keys.removeIf(key -> !isSelected(key, location.database()));
         node.selectDatabase(location.database());
         handler.onPage(location.primary(), location.database(), keys);
         node.resetDatabase(location.database());
-        if (page.isLast()) {
+        if (location.scan().isDone()) {
             remaining.remove();
         }
     }
@@ -165,7 +165,7 @@ public final class TargetKeyScan {
             TargetNode primary, Reply keyspace, boolean hasLeaseKey, boolean onlyExpiring) {
         return Keyspace.of(keyspace.info()).stream()
                 .filter(line -> !onlyExpiring || line.expires() > (hasLeaseKey && line.database() == 0 ? 1 : 0))
-                .map(line -> new NodeDatabase(primary, line.database()))
+                .map(line -> new NodeDatabase(primary, new Scan(line.database())))
                 .toList();
     }
 

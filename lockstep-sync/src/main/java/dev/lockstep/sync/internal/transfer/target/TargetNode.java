@@ -2,7 +2,9 @@ package dev.lockstep.sync.internal.transfer.target;
 
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.transfer.server.Primaries;
 import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.server.RoundTripTime;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.server.ServerLink;
 import dev.lockstep.topology.Message;
@@ -26,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>One thread writes and waits; replies come on the connection's event loop.
  */
-public final class TargetNode implements ServerLink.Listener, AutoCloseable {
+public final class TargetNode implements ServerLink.Listener, Primaries.Connection {
 
     private final NodeAddress address;
     private final RequestBudget budget;
@@ -281,8 +283,11 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
         throw new RetryLaterException(firstFailure.reason(), error == null ? ErrorCode.OTHER : error.code());
     }
 
-    @Override
-    public void close() {
+    @Override public RoundTripTime roundTripTime() {
+return link().roundTripTime();
+}
+
+@Override public void close() {
         if (link != null) {
             link.close();
         }

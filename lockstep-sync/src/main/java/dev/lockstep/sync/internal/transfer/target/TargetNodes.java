@@ -8,6 +8,7 @@ import dev.lockstep.format.internal.key.MetadataKeys;
 import dev.lockstep.format.internal.rdb.BacklenForm;
 import dev.lockstep.format.internal.rdb.RdbFormat;
 import dev.lockstep.sync.Member;
+import dev.lockstep.sync.internal.transfer.server.Primaries;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.RoundTripTime;
 import dev.lockstep.sync.internal.transfer.server.ServerAccess;
@@ -46,9 +47,9 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private final ServerAccess target;
     private final boolean sharded;
 
-    private final Map<NodeAddress, TargetNode> byNode = new HashMap<>();
+    private final Primaries<NodeAddress, TargetNode> byNode = new Primaries<>();
     private final TargetNode[] bySlot;
-    private final List<TargetNode> all;
+    
     private final TargetNode recordsNode;
 
     /**
@@ -73,11 +74,9 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         // Limits the unanswered bytes of all these connections together.
         RequestBudget budget = new RequestBudget(access.memory());
         this.recordsNode = access.newUnconnectedNode(owners.get(0), budget);
-        for (NodeAddress owner : owners) {
-            byNode.computeIfAbsent(owner, node -> access.newUnconnectedNode(node, budget));
-        }
+        owners.stream().distinct().forEach(owner -> byNode.put(owner, access.newUnconnectedNode(owner, budget)));
         this.bySlot = owners.stream().map(byNode::get).toArray(TargetNode[]::new);
-        this.all = List.copyOf(byNode.values());
+        
         this.fence = access.fence();
         this.clientName = fence.registerWriter();
     }
@@ -185,20 +184,16 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     @Override
     public List<TargetNode> all() {
-        return new ArrayList<>(all);
+        return new ArrayList<>(byNode.all());
     }
 
     public List<ServerConnection> connections() {
-        return byNode.values().stream().map(TargetNode::connection).toList();
+        return byNode.all().stream().map(TargetNode::connection).toList();
     }
 
     /** The longest round-trip time to any primary. */
     public RoundTripTime roundTripTime() {
-        RoundTripTime longest = RoundTripTime.ZERO;
-        for (TargetNode primary : all) {
-            longest = longest.max(primary.link().roundTripTime());
-        }
-        return longest;
+        return byNode.roundTripTime();
     }
 
     /**
@@ -327,7 +322,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
      * @throws OperatorNeededException if that key has failed too often
      */
     public RetryLaterException attributeToLargeWrite(RetryLaterException cause) {
-        for (TargetNode primary : byNode.values()) {
+        for (TargetNode primary : byNode) {
             RetryLaterException attributed = primary.attributeToLargeWrite(cause);
             if (!attributed.equals(cause)) {
                 return attributed;
@@ -341,7 +336,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     public void throwIfFailed() throws RetryLaterException {
         recordsNode.throwIfFailed();
         Topology topology = target.topology();
-        for (TargetNode primary : all) {
+        for (TargetNode primary : byNode) {
             primary.throwIfFailed();
             if (topology != checkedTopology && target.shardOf(primary.address()) == null) {
                 throw new RetryLaterException(Message.of("sync.target.not-primary", primary.address()));
@@ -362,7 +357,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     @Override
     public void close() {
         recordsNode.close();
-        byNode.values().forEach(TargetNode::close);
+        byNode.close();
         fence.onWriterClosed(this, isAdmitted);
     }
 }

@@ -1,6 +1,8 @@
 package dev.lockstep.sync.internal.verify.scan;
 
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.transfer.server.Scan;
+import dev.lockstep.sync.internal.transfer.server.ScanPage;
 import dev.lockstep.sync.internal.verify.side.ReadCommand;
 import dev.lockstep.sync.internal.verify.side.ReadConnection;
 import dev.lockstep.sync.internal.verify.side.Retries;
@@ -23,8 +25,7 @@ public final class ShardScan {
     private final byte @Nullable [] match;
 
     private String cursorRunId = "";
-    private String cursor = "0";
-    private boolean ended;
+    private Scan scan;
     private boolean isFirstPage;
 
     /** @param match the pattern for MATCH; null for all keys */
@@ -33,6 +34,7 @@ public final class ShardScan {
         this.shard = shard;
         this.database = database;
         this.match = match;
+this.scan = new Scan(database, match);
     }
 
     /**
@@ -42,7 +44,7 @@ public final class ShardScan {
      */
     public @Nullable
     List<byte[]> next() throws InterruptedException {
-        if (ended) {
+        if (scan.isDone()) {
             return null;
         }
         Retries retries = new Retries(side);
@@ -51,21 +53,19 @@ public final class ShardScan {
                 ReadConnection node = side.primary(shard, database);
                 if (!node.runId().equals(cursorRunId)) {
                     cursorRunId = node.runId();
-                    cursor = "0";
-                }
-                Page page = new Page();
+                    scan = new Scan(database, match);
+}
+Page page = new Page();
                 int count =
                         Math.max(QuickPass.BATCH_KEYS, node.roundTripTime().scaleBatchSize(BatchExecutor.BATCH_KEYS));
-                ReadCommand scan = match == null
-                        ? ReadCommand.of(page, "SCAN", cursor, "COUNT", count)
-                        : ReadCommand.of(page, "SCAN", cursor, "MATCH", match, "COUNT", count);
-                node.execute(List.of(scan));
-                String refusal = scan.refusal();
+                ReadCommand command = match == null
+                        ? ReadCommand.of(page, "SCAN", scan.cursor(), "COUNT", count)
+                        : ReadCommand.of(page, "SCAN", scan.cursor(), "MATCH", match, "COUNT", count);
+                node.execute(List.of(command));
+                String refusal = command.refusal();
                 if (refusal == null) {
-                    isFirstPage = cursor.equals("0");
-                    cursor = page.nextCursor;
-                    ended = cursor.equals("0");
-                    return page.keys;
+                    isFirstPage = scan.cursor().equals(ScanPage.START);
+return scan.advance(new ScanPage(page.nextCursor, page.keys));
                 }
                 String advice = advice(refusal);
                 if (advice != null) {
@@ -96,7 +96,7 @@ public final class ShardScan {
 
     private static final class Page implements StreamedReply.ReplyHandler {
         private final List<byte[]> keys = new ArrayList<>();
-        private String nextCursor = "0";
+        private String nextCursor = ScanPage.START;
 
         @Override
         public void onText(@Nullable ByteBuffer bytes, int depth, int index) {

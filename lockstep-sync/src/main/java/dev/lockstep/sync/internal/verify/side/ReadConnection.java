@@ -4,6 +4,7 @@ import dev.lockstep.format.internal.command.RespBuffer;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.transfer.server.NoTouch;
+import dev.lockstep.sync.internal.transfer.server.Primaries;
 import dev.lockstep.sync.internal.transfer.server.RoundTripTime;
 import dev.lockstep.sync.internal.transfer.server.ServerLink;
 import dev.lockstep.sync.internal.transfer.server.ServerLinkOpener;
@@ -40,7 +41,7 @@ import org.jspecify.annotations.Nullable;
  * <p>To save memory, it builds no reply objects. Each {@code ReadCommand} has a handler, which receives the reply element by element, with
  * the array nesting depth and the index. An error reply is not thrown, but stored as the command's {@code refusal()}.
  */
-public final class ReadConnection implements AutoCloseable {
+public final class ReadConnection implements Primaries.Connection {
 
     static final String CLIENT_NAME = "lockstep-verify";
 
@@ -206,7 +207,7 @@ public final class ReadConnection implements AutoCloseable {
     }
 
     /** The shortest reply time so far, since longer ones show load and not latency. */
-    public RoundTripTime roundTripTime() {
+    @Override public RoundTripTime roundTripTime() {
         return new RoundTripTime(TimeUnit.NANOSECONDS.toMillis(minRoundTripNanos));
     }
 

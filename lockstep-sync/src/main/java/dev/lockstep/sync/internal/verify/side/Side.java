@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.verify.side;
 
 import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.sync.internal.transfer.server.ChangeFeed;
+import dev.lockstep.sync.internal.transfer.server.Primaries;
 import dev.lockstep.sync.internal.transfer.server.RoundTripTime;
 import dev.lockstep.sync.internal.transfer.server.ServerLinkOpener;
 import dev.lockstep.topology.Deployment;
@@ -15,8 +16,6 @@ import io.lettuce.core.RedisException;
 import io.lettuce.core.resource.ClientResources;
 import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -52,7 +51,7 @@ public final class Side implements AutoCloseable {
     private final @Nullable TopologyWatcher watcher;
 
     private final Set<Integer> databases = ConcurrentHashMap.newKeySet();
-    private final Map<ConnectionKey, ReadConnection> connections = new HashMap<>();
+    private final Primaries<ConnectionKey, ReadConnection> connections = new Primaries<>();
     private final Map<NodeAddress, CommandPermissions> permissions = new ConcurrentHashMap<>();
     private final AtomicInteger activeReads = new AtomicInteger();
     private boolean closed;
@@ -137,9 +136,7 @@ public final class Side implements AutoCloseable {
     /** The longest round-trip time to any connected server. */
     public RoundTripTime roundTripTime() {
         synchronized (connections) {
-            return connections.values().stream()
-                    .map(ReadConnection::roundTripTime)
-                    .reduce(RoundTripTime.ZERO, RoundTripTime::max);
+            return connections.roundTripTime();
         }
     }
 
@@ -267,14 +264,8 @@ public final class Side implements AutoCloseable {
     /** Closes the connections to one database. */
     public void disconnect(int database) {
         synchronized (connections) {
-            connections.entrySet().removeIf(entry -> {
-                boolean matches = entry.getKey().database() == database;
-                if (matches) {
-                    entry.getValue().close();
-                }
-                return matches;
-            });
-        }
+            connections.removeIf((key, _) -> key.database() == database).forEach(ReadConnection::close);
+}
     }
 
     @Override
@@ -282,8 +273,7 @@ public final class Side implements AutoCloseable {
         List<ReadConnection> open;
         synchronized (connections) {
             closed = true;
-            open = new ArrayList<>(connections.values());
-            connections.clear();
+            open = connections.removeIf((_, _) -> true);
         }
         open.forEach(ReadConnection::close);
         if (watcher != null) {

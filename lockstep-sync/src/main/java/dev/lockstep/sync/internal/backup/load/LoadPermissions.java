@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.backup.load;
 import dev.lockstep.format.internal.command.RespCommand;
 import dev.lockstep.format.internal.failure.OperatorNeededException;
 import dev.lockstep.format.internal.failure.RetryLaterException;
+import dev.lockstep.sync.internal.transfer.server.PermissionProbe;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
@@ -16,15 +17,13 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.function.Consumer;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Checks that the target knows and permits the commands of a load, without running any. Confined to one thread. */
-final class TargetPermissionProbe {
+final class LoadPermissions {
 
-    /* A server checks a command's name, arity and permissions when it queues it in a MULTI. That needs no special permission, and works
-     * before Redis 7.0 too. The transaction is discarded by closing its connection. For a user who may not use MULTI, ACL DRYRUN is the
-     * fallback. */
+    /* Queuing needs no special permission, and works before Redis 7.0 too. So ACL DRYRUN is only the fallback, for a user who may not
+     * use MULTI. */
 
     /** The queue counts for the server's client-query-buffer-limit, which is at least 1 MB. */
     private static final int MAX_QUEUED_BYTES = 256 << 10;
@@ -32,15 +31,12 @@ final class TargetPermissionProbe {
     private static final int MAX_ARG_BYTES = 4 << 10;
     private static final RespCommand MULTI = RespCommand.of("MULTI");
 
-    private static final Pattern REFUSAL = Pattern.compile(
-            "^NOPERM|no permissions|unknown (sub)?command|not found|wrong number of arguments",
-            Pattern.CASE_INSENSITIVE);
 
     private final TargetAccess targetAccess;
     private final Consumer<String> warnings;
     private final Map<TargetNode, NodePermissions> nodes = new HashMap<>();
 
-    TargetPermissionProbe(TargetNodes primaries, TargetAccess targetAccess, Consumer<String> warnings)
+    LoadPermissions(TargetNodes primaries, TargetAccess targetAccess, Consumer<String> warnings)
             throws RetryLaterException, InterruptedException {
         this.targetAccess = targetAccess;
         this.warnings = warnings;
@@ -168,60 +164,27 @@ final class TargetPermissionProbe {
                             + " commands are renamed or disabled, use another target");
         }
 
-        /**
-         * Returns the node's error for each command. An element is null if the command is permitted, or if probing is impossible (the probe
-         * methods then return no replies).
-         */
-        List<@Nullable String> findRefusals(List<RespCommand> commands)
-                throws RetryLaterException, InterruptedException {
-            List<Reply> replies = transactionRefusal == null ? probeByQueueing(commands) : probeByAclDryRun(commands);
-            if (replies.isEmpty()) {
-                warnings.accept("Cannot check whether " + primary.address()
-                        + " permits the commands that the load uses. This check requires +multi +exec");
-            }
-            List<@Nullable String> refusals = new ArrayList<>();
-            for (int i = 0; i < commands.size(); i++) {
-                String text;
-                if (replies.isEmpty()) {
-                    text = "";
-                } else if (replies.get(i) instanceof Reply.Failure failure) {
-                    text = failure.text();
-                } else {
-                    text = String.valueOf(replies.get(i).string());
-                }
-                refusals.add(REFUSAL.matcher(text).find() ? text : null);
-            }
-            return refusals;
-        }
+        /** The node's error for each command. An element is null if the command is permitted, or if probing is impossible. */
+List<@Nullable String> findRefusals(List<RespCommand> commands) throws RetryLaterException, InterruptedException {
+List<Reply> replies = probe(commands);
+if (replies.isEmpty()) {
+warnings.accept("Cannot check whether " + primary.address()
++ " permits the commands that the load uses. This check requires +multi +exec");
+}
+List<@Nullable String> refusals = new ArrayList<>();
+for (int i = 0; i < commands.size(); i++) {
+refusals.add(replies.isEmpty() ? null : PermissionProbe.refusalIn(replies.get(i)));
+}
+return refusals;
+}
 
-        private List<Reply> probeByQueueing(List<RespCommand> commands)
-                throws RetryLaterException, InterruptedException {
-            try (TargetNode separate = targetAccess.connectExtra(primary)) {
-                // First check with a harmless command that MULTI really queues, since a proxy might run the commands
-                // at once.
-                boolean queues = separate.connection().callOrError(MULTI) instanceof Reply.Status
-                        && "QUEUED"
-                                .equals(separate.connection()
-                                        .callOrError("INFO", "server")
-                                        .string());
-                return queues ? separate.connection().callAll(commands) : List.of();
-            }
-        }
-
-        private List<Reply> probeByAclDryRun(List<RespCommand> commands)
-                throws RetryLaterException, InterruptedException {
-            if (user == null
-                    || !"OK"
-                            .equals(primary.connection()
-                                    .callOrError("ACL", "DRYRUN", user, "PING")
-                                    .string())) {
-                return List.of();
-            }
-            String name = user;
-            return primary.connection()
-                    .callAll(commands.stream()
-                            .map(command -> command.prefixedWith("ACL", "DRYRUN", name))
-                            .toList());
-        }
-    }
+private List<Reply> probe(List<RespCommand> commands) throws RetryLaterException, InterruptedException {
+if (transactionRefusal != null) {
+return user == null ? List.of() : new PermissionProbe(primary.connection()).dryRunAll(user, commands);
+}
+try (TargetNode separate = targetAccess.connectExtra(primary)) {
+return new PermissionProbe(separate.connection()).queueAll(commands);
+}
+}
+}
 }
