@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A {@code KeySize} models one key without storing its value. It has a lower bound, plus "uncertain" bytes that the key may or may not
  * use. For example, RPUSH raises the lower bound, but the result of SINTERSTORE is entirely uncertain. {@code Family} is the data type;
- * OTHER stands for a value whose structure is not modeled. A {@code KeySizeTable} holds the sizes of one target server's keys, and the peak
+ * OTHER stands for a value whose structure is not modeled. A {@code SimulatedServer} holds the sizes of one target server's keys, and the peak
  * of their sum.
  *
  * <p>Commands must be in canonical form, which for example has only absolute expiry times.
@@ -41,12 +41,12 @@ final class CommandSizeEstimator {
     /** The flags, the ID and the count of fields of a stream's entry. */
     private static final int STREAM_ENTRY_BYTES = 8;
 
-    private final Function<byte[], @Nullable KeySizeTable> tableForKey;
+    private final Function<byte[], @Nullable SimulatedServer> serverForKey;
     private final RdbFormat format;
 
-    /** @param tableForKey returns the size table of the server that gets a key; null if that server has no memory limit */
-    CommandSizeEstimator(Function<byte[], @Nullable KeySizeTable> tableForKey, RdbFormat format) {
-        this.tableForKey = tableForKey;
+    /** @param serverForKey returns the server that gets a key; null if that server has no memory limit */
+    CommandSizeEstimator(Function<byte[], @Nullable SimulatedServer> serverForKey, RdbFormat format) {
+        this.serverForKey = serverForKey;
         this.format = format;
     }
 
@@ -54,7 +54,7 @@ final class CommandSizeEstimator {
         ReplicatedCommand command = ReplicatedCommand.of(args);
         // An unknown (module) command may add up to its own length to its first key.
         if (command == null) {
-            update(database, args.bytes(1), Family.OTHER, (size, table) -> size.addUncertainBytes(args.totalBytes()));
+            update(database, args.bytes(1), Family.OTHER, (size, server) -> size.addUncertainBytes(args.totalBytes()));
             return;
         }
         int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);
@@ -70,7 +70,7 @@ final class CommandSizeEstimator {
             case DEL, UNLINK -> Arrays.stream(keyIndexes).forEach(keyIndex -> remove(database, args.bytes(keyIndex)));
             case SET, MSET, MSETEX -> {
                 for (int keyIndex : keyIndexes) {
-                    update(database, args.bytes(keyIndex), Family.STRING, (size, table) -> {
+                    update(database, args.bytes(keyIndex), Family.STRING, (size, server) -> {
                         size.set(StringSize.of(args.view(keyIndex + 1)));
                         size.expires =
                                 CommandExpiry.expireAtMillis(command, args).isPresent();
@@ -81,9 +81,9 @@ final class CommandSizeEstimator {
             case RENAME, MOVE -> {
                 KeySize moved = remove(database, key);
                 remove(lastDatabase, lastKey);
-                KeySizeTable table = tableForKey.apply(lastKey);
-                if (moved != null && table != null) {
-                    table.put(lastDatabase, lastKey, moved);
+                SimulatedServer server = serverForKey.apply(lastKey);
+                if (moved != null && server != null) {
+                    server.put(lastDatabase, lastKey, moved);
                 }
             }
             case LMOVE, RPOPLPUSH, SMOVE -> applyTransfer(command, database, args);
@@ -93,7 +93,7 @@ final class CommandSizeEstimator {
                             database,
                             key,
                             familyCreatedBy(command),
-                            (size, table) -> applySingleKey(command, args, size, table));
+                            (size, server) -> applySingleKey(command, args, size, server));
                 } else {
                     applyDerivation(command, database, lastDatabase, args);
                 }
@@ -102,8 +102,8 @@ final class CommandSizeEstimator {
     }
 
     private @Nullable KeySize remove(int database, byte[] key) {
-        KeySizeTable table = tableForKey.apply(key);
-        return table == null ? null : table.remove(database, key);
+        SimulatedServer server = serverForKey.apply(key);
+        return server == null ? null : server.remove(database, key);
     }
 
     /**
@@ -111,36 +111,36 @@ final class CommandSizeEstimator {
      *
      * @param family the data type that the command creates; null for a command that creates no key, which a full server still accepts
      */
-    private void update(int database, byte[] key, @Nullable Family family, BiConsumer<KeySize, KeySizeTable> change) {
-        KeySizeTable table = tableForKey.apply(key);
-        if (table == null) {
+    private void update(int database, byte[] key, @Nullable Family family, BiConsumer<KeySize, SimulatedServer> change) {
+        SimulatedServer server = serverForKey.apply(key);
+        if (server == null) {
             return;
         }
         // A server checks maxmemory before each command that may allocate, so the total at this point counts for the
         // peak.
         if (family != null) {
-            table.recordPeak();
+            server.recordPeak();
         }
-        KeySize size = table.remove(database, key);
+        KeySize size = server.remove(database, key);
         if (family != null && (size == null || size.family != family)) {
             long opaqueBytes = size != null && size.family == Family.OTHER ? size.estimatedBytes() : 0;
-            size = new KeySize(family, table.layout);
+            size = new KeySize(family, server.layout);
             size.addUncertainBytes(opaqueBytes);
         }
         if (size != null) {
-            change.accept(size, table);
+            change.accept(size, server);
             if (!size.isEmpty()) {
-                table.put(database, key, size);
+                server.put(database, key, size);
             }
         }
     }
 
     private void applyRestore(int database, byte[] key, RespCommand args)
             throws RetryLaterException, InterruptedException {
-        KeySizeTable table = tableForKey.apply(key);
-        if (table != null) {
-            table.recordPeak();
-            table.put(database, key, sizeOfRestore(args, format, table.layout, table.freeMembersForSnapshot()));
+        SimulatedServer server = serverForKey.apply(key);
+        if (server != null) {
+            server.recordPeak();
+            server.put(database, key, sizeOfRestore(args, format, server.layout, server.freeMembersForSnapshot()));
         }
     }
 
@@ -166,36 +166,36 @@ final class CommandSizeEstimator {
 
     private void applyTransfer(ReplicatedCommand command, int database, RespCommand args) {
         if (command == ReplicatedCommand.SMOVE) {
-            update(database, args.bytes(1), null, (size, table) -> size.remove(args.view(3)));
+            update(database, args.bytes(1), null, (size, server) -> size.remove(args.view(3)));
             update(
                     database,
                     args.bytes(2),
                     Family.SET,
-                    (size, table) -> size.put(args.view(3), StringSize.NONE, table.freeMembers()));
+                    (size, server) -> size.put(args.view(3), StringSize.NONE, server.freeMembers()));
             return;
         }
         long[] moved = {0};
-        update(database, args.bytes(1), null, (size, table) -> {
+        update(database, args.bytes(1), null, (size, server) -> {
             moved[0] = size.averageElementBytes();
             size.removeAny(1);
         });
-        update(database, args.bytes(2), Family.LIST, (size, table) -> size.addEstimated(moved[0]));
+        update(database, args.bytes(2), Family.LIST, (size, server) -> size.addEstimated(moved[0]));
     }
 
     /** A key that is made from others, as by COPY or ZUNIONSTORE, may be empty or about as large as they are. */
     private void applyDerivation(ReplicatedCommand command, int database, int writtenDatabase, RespCommand args) {
         long[] inputs = inputsOf(command, args).stream()
                 .mapToLong(key -> {
-                    KeySizeTable table = tableForKey.apply(key);
-                    return table == null ? 0 : table.estimatedBytesOf(database, key);
+                    SimulatedServer server = serverForKey.apply(key);
+                    return server == null ? 0 : server.estimatedBytesOf(database, key);
                 })
                 .toArray();
         long bytes = maxDerivedBytes(command, inputs);
         for (int keyIndex : command.writtenKeyIndexes(args)) {
             remove(writtenDatabase, args.bytes(keyIndex));
-            update(writtenDatabase, args.bytes(keyIndex), Family.OTHER, (size, table) -> {
+            update(writtenDatabase, args.bytes(keyIndex), Family.OTHER, (size, server) -> {
                 size.addUncertainBytes(bytes);
-                table.recordDerived(bytes);
+                server.recordDerived(bytes);
             });
         }
     }
@@ -233,17 +233,17 @@ final class CommandSizeEstimator {
      * Applies a command on one key. On a {@code KeySize}, {@code add} appends an element, {@code put} adds or replaces a named member,
      * {@code removeAny} removes a number of unidentified elements, and {@code removeUnknownCount} makes all elements uncertain.
      */
-    private static void applySingleKey(ReplicatedCommand command, RespCommand args, KeySize size, KeySizeTable table) {
+    private static void applySingleKey(ReplicatedCommand command, RespCommand args, KeySize size, SimulatedServer server) {
         int count = args.argCount();
         // How many members of the collection may still be remembered individually, to tell updates from additions.
-        long maxTracked = table.freeMembers();
+        long maxTracked = server.freeMembers();
         switch (command) {
             case PEXPIREAT, PERSIST -> size.expires = command == ReplicatedCommand.PEXPIREAT;
             case INCR, INCRBY, DECR, DECRBY -> size.set(COUNTER);
             case APPEND -> size.growTo(size.length() + args.view(2).remaining());
             case SETRANGE -> size.growTo(minStringLength(command, args));
             case SETBIT, BITFIELD -> {
-                if (table.layout.compressesBitmaps()) {
+                if (server.layout.compressesBitmaps()) {
                     size.addUncertainBytes(Math.max(0, minStringLength(command, args) - size.estimatedBytes()));
                 } else {
                     size.growTo(minStringLength(command, args));

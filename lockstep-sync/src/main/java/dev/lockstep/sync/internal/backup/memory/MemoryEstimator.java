@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  * commands of a dry run of the load. Confined to one thread.
  *
  * <p>Every size is kept as two numbers: a <em>lower bound</em> and a generous <em>estimate</em>. "Uncertain" bytes count only for the
- * estimate. One {@code KeySizeTable} per primary sums up the keys' sizes, and remembers the peak of each sum. The results go to
+ * estimate. One {@code SimulatedServer} per primary sums up the keys' sizes, and remembers the peak of each sum. The results go to
  * {@code TargetMemory}, which refuses the load if the lower bound does not fit, and warns if only the estimate does not.
  */
 public final class MemoryEstimator {
@@ -41,18 +41,18 @@ public final class MemoryEstimator {
     private final TargetMemory memory;
     private final TargetNodes primaries;
     private final LongSupplier wallClockMillis;
-    private final Function<MemoryLayout, KeySizeTable> newTable;
+    private final Function<MemoryLayout, SimulatedServer> newServer;
     private final boolean hasCommands;
-    /** Simulates the effect of AOF commands on the sizes in {@code tables}. */
+    /** Simulates the effect of AOF commands on the sizes in {@code servers}. */
     private final CommandSizeEstimator commandSizes;
 
-    private final Map<NodeAddress, KeySizeTable> tables = new HashMap<>();
+    private final Map<NodeAddress, SimulatedServer> servers = new HashMap<>();
     private long sourceUsedBytes;
 
     /**
      * Creates an estimator.
      *
-     * @param maxHeapBytes the heap that the tables of all primaries may use together
+     * @param maxHeapBytes the heap that the models of all primaries may use together
      * @param hasCommands whether the files have AOF commands, which may change the snapshot's keys later
      * @param survivesLoad whether a key still exists when the load has ended. A load may build a key under a temporary name; this test is
      *     given the final name
@@ -69,22 +69,22 @@ public final class MemoryEstimator {
         this.primaries = primaries;
         this.wallClockMillis = clocks.wallMillis();
         this.hasCommands = hasCommands;
-        this.newTable = layout ->
-                new KeySizeTable(layout, maxHeapBytes / primaries.all().size(), survivesLoad);
+        this.newServer = layout ->
+                new SimulatedServer(layout, maxHeapBytes / primaries.all().size(), survivesLoad);
         this.commandSizes = new CommandSizeEstimator(
-                key -> tableOf(primaries.isSharded() ? KeySlot.of(key) : 0, true), targetAccess.format());
+                key -> serverOf(primaries.isSharded() ? KeySlot.of(key) : 0, true), targetAccess.format());
     }
 
     /**
-     * Returns the table of the slot's primary. Returns null if the key does not count, because that primary has no memory limit or may
+     * Returns the model of the slot's primary. Returns null if the key does not count, because that primary has no memory limit or may
      * evict the key.
      */
-    private @Nullable KeySizeTable tableOf(int slot, boolean mayExpire) {
+    private @Nullable SimulatedServer serverOf(int slot, boolean mayExpire) {
         NodeAddress address = primaries.nodeOf(slot).address();
         LimitedNode node = memory.limitedNodes().get(address);
         return node == null || (mayExpire && node.evictsExpiring())
                 ? null
-                : tables.computeIfAbsent(address, absent -> newTable.apply(node.layout()));
+                : servers.computeIfAbsent(address, absent -> newServer.apply(node.layout()));
     }
 
     /**
@@ -95,30 +95,30 @@ public final class MemoryEstimator {
     public void addValue(
             int slot, int database, byte[] key, ConvertedValue value, long expireAtMillis, boolean needsPieces)
             throws IOException, RetryLaterException, InterruptedException {
-        KeySizeTable table = tableOf(slot, expireAtMillis >= 0);
+        SimulatedServer server = serverOf(slot, expireAtMillis >= 0);
         long millisLeft = expireAtMillis < 0 ? Long.MAX_VALUE : expireAtMillis - wallClockMillis.getAsLong();
         BacklogGrowth backlog = memory.backlogs().get(primaries.nodeOf(slot).address());
         if (backlog != null && millisLeft > 0) {
             backlog.addValue(key.length, value, expireAtMillis >= 0, millisLeft > EXPIRES_SOON_MILLIS, needsPieces);
         }
-        if (table == null || millisLeft <= 0) {
+        if (server == null || millisLeft <= 0) {
             return;
         }
-        // The last argument is how many members of a collection may be remembered individually, within the table's
+        // The last argument is how many members of a collection may be remembered individually, within the model's
         // heap budget. Only later AOF commands need them, to tell an update from an addition.
-        KeySize size = KeySize.of(value, table.layout, hasCommands ? table.freeMembersForSnapshot() : 0);
+        KeySize size = KeySize.of(value, server.layout, hasCommands ? server.freeMembersForSnapshot() : 0);
         if (millisLeft <= EXPIRES_SOON_MILLIS) {
             // The key may expire before the load ends, so all its bytes become uncertain.
             long estimatedBytes = size.estimatedBytes();
-            size = new KeySize(RdbType.Family.OTHER, table.layout);
+            size = new KeySize(RdbType.Family.OTHER, server.layout);
             size.addUncertainBytes(estimatedBytes);
         }
         size.expires = expireAtMillis >= 0;
         // The buffers are certain only for a large value that must be sent in one piece.
-        table.recordRequest(value.length(), !value.isSplittable() && value.length() >= LARGE_REQUEST_BYTES);
-        table.put(database, key, size);
+        server.recordRequest(value.length(), !value.isSplittable() && value.length() >= LARGE_REQUEST_BYTES);
+        server.put(database, key, size);
         if (value.slowRestoreBytes() == 0) {
-            table.recordSpareBuffer(value.length());
+            server.recordSpareBuffer(value.length());
         }
     }
 
@@ -128,22 +128,24 @@ public final class MemoryEstimator {
         if (backlog != null) {
             backlog.addCommand(command);
         }
-        KeySizeTable table = command.totalBytes() < LARGE_REQUEST_BYTES ? null : tableOf(slot, true);
-        if (table != null) {
-            table.recordRequest(command.totalBytes(), false);
+        SimulatedServer server = command.totalBytes() < LARGE_REQUEST_BYTES ? null : serverOf(slot, true);
+        if (server != null) {
+            server.recordRequest(command.totalBytes(), false);
         }
-        applyToTables(database, command);
-        if (table != null) {
-            table.recordSpareBuffer(command.totalBytes());
+        applyToServers(database, command);
+        if (server != null) {
+            server.recordSpareBuffer(command.totalBytes());
         }
     }
 
-    private void applyToTables(int database, RespCommand command) throws RetryLaterException, InterruptedException {
+    private void applyToServers(int database, RespCommand command) throws RetryLaterException, InterruptedException {
         if (!memory.isLimited()) {
             return;
         }
-        if (command.argEquals(0, "FLUSHALL") || command.argEquals(0, "FLUSHDB")) {
-            tables.values().forEach(table -> table.flush(command.argEquals(0, "FLUSHALL") ? -1 : database));
+        if (command.argEquals(0, "FLUSHALL")) {
+servers.values().forEach(SimulatedServer::flushAll);
+} else if (command.argEquals(0, "FLUSHDB")) {
+servers.values().forEach(server -> server.flush(database));
         } else if (command.argEquals(0, "SWAPDB") || command.argEquals(0, "EVAL")) {
             forgetAll();
         } else {
@@ -157,9 +159,9 @@ public final class MemoryEstimator {
         memory.backlogs().values().forEach(BacklogGrowth::addUnknown);
         CommandEffect.KeyedCommand keyed = effect.keyedCommand();
         if (keyed != null) {
-            applyToTables(database, keyed.args());
+            applyToServers(database, keyed.args());
         } else if (effect instanceof CommandEffect.Flush flush) {
-            applyToTables(database, flush.args());
+            applyToServers(database, flush.args());
         } else {
             forgetAll();
         }
@@ -170,7 +172,7 @@ public final class MemoryEstimator {
      * leaves the lower bound.
      */
     public void forgetAll() {
-        tables.values().forEach(KeySizeTable::forgetAll);
+        servers.values().forEach(SimulatedServer::forgetAll);
     }
 
     /** Records how much memory the server that wrote a snapshot had in use, including buffers. */
@@ -184,9 +186,9 @@ public final class MemoryEstimator {
      */
     public void endGroup(int groupNumber) {
         Map<NodeAddress, MemoryEstimate> estimates = new HashMap<>();
-        tables.forEach((address, table) -> estimates.put(address, table.estimate()));
+        servers.forEach((address, server) -> estimates.put(address, server.estimate()));
         memory.addGroup(groupNumber, new TargetMemory.FileGroup(estimates, sourceUsedBytes));
-        tables.clear();
+        servers.clear();
         sourceUsedBytes = 0;
     }
 }

@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.backup.archive.MomentLimits;
 import dev.lockstep.sync.internal.backup.archive.MomentLog;
 import dev.lockstep.sync.internal.backup.archive.RecordedMoment;
 import dev.lockstep.sync.internal.backup.archive.ReplacementDetector;
+import dev.lockstep.sync.internal.backup.recorder.FolderMaintenance.Protection;
 import dev.lockstep.topology.internal.FileText;
 import java.io.IOException;
 import java.time.Clock;
@@ -147,10 +148,8 @@ public final class BackupSupervisor {
         backup.force(); // a failed recorder has not closed its AOF file
         // Instant.MAX makes all pending incidents due.
         incidents.recordDueIncidents(backup, Instant.MAX, options.listener::warning);
-        // The second argument forbids any deletion if this process has recorded no restorable moment.
-        maintenance.protectRuns(
-                recorders.activeRuns(),
-                backup.latestTimeOfSession(archive.sessionId()).isEmpty());
+        boolean hasRecordedMoment = backup.latestTimeOfSession(archive.sessionId()).isPresent();
+maintenance.protect(hasRecordedMoment ? new Protection.ActiveRuns(recorders.activeRuns()) : new Protection.AllRuns());
         maintenance.runOnce(uploader);
     }
 
@@ -183,7 +182,7 @@ public final class BackupSupervisor {
                 latest == null && startedAt.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
         // Nothing may be deleted while a key loss may be undetected, or the moment before it is not yet saved under a
         // name.
-        maintenance.protectRuns(recorders.activeRuns(), incidents.hasUnnamedLoss() || awaitsFirstMoment);
+        maintenance.protect(incidents.hasUnnamedLoss() || awaitsFirstMoment ? new Protection.AllRuns() : new Protection.ActiveRuns(recorders.activeRuns()));
         // Reset while a snapshot is pending, and also if the clock was set back.
         snapshotPendingAt =
                 recorders.haveCurrentSnapshots() && !snapshotPendingAt.isAfter(now) ? snapshotPendingAt : now;

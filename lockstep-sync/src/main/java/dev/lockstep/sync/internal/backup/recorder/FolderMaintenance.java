@@ -29,14 +29,24 @@ final class FolderMaintenance {
         boolean hasRoom(BackupFolder backup) throws IOException;
     }
 
-    private final ShardRecorder.Context context;
+    /** The runs that must not be deleted. */
+sealed interface Protection {
+/** While the source may have lost keys, and the moment before that loss is not named yet. */
+record AllRuns() implements Protection {}
+
+record ActiveRuns(Set<Path> beingWritten) implements Protection {}
+}
+
+private final ShardRecorder.Context context;
     private final MomentLog momentLog;
     private final boolean deletesExpired;
     private final DiskCheck disk;
-    private volatile Set<Path> activeRuns = Set.of();
-    private volatile boolean mayDelete;
+    private volatile Protection protection = new Protection.AllRuns();
+/** Null until the source has told its time. */
     private volatile @Nullable Duration clockAhead;
-    private @Nullable BackupFolder lastRead;
+    /** {@link #onSlowUpload} runs a pass in the middle of another, whose view is outdated from then on. */
+private @Nullable Pass latestPass;
+
     private Instant uploadedUntil = Instant.EPOCH;
 
     FolderMaintenance(ShardRecorder.Context context, MomentLog momentLog, boolean deletesExpired) {
@@ -50,17 +60,8 @@ final class FolderMaintenance {
         this.deletesExpired = deletesExpired;
     }
 
-    /**
-     * Sets the runs that must not be deleted. Any thread may call this.
-     *
-     * @param runs the runs that are being written
-     * @param protectAll whether to delete nothing, because the source may have lost keys and the moment before that loss is not yet
-     *     protected
-     */
-    void protectRuns(Set<Path> runs, boolean protectAll) {
-        activeRuns = runs;
-        mayDelete = !protectAll;
-    }
+    /** Any thread may call this. */
+void protect(Protection next) { protection = next; }
 
     /**
      * Sets how far this machine's clock is ahead of the source's. A moment expires only when it is old enough by both clocks, so nothing
@@ -94,10 +95,10 @@ final class FolderMaintenance {
             pass.updateHeader();
             uploader.compressAndUpload(pass.backup, pass.firstOpenId);
         } catch (IOException e) {
-            pass.deleteExpired(/* isUploaded= */ false);
+            pass.deleteExpired(uploadedUntil);
             throw e;
         }
-        pass.deleteExpired(/* isUploaded= */ true);
+        pass.deleteExpired(Instant.MAX);
     }
 
     /** Warns of a slow upload and deletes expired files, so that a hanging command does not fill the disk. */
@@ -105,7 +106,7 @@ final class FolderMaintenance {
         context.warnings().accept(warning);
         Pass pass = new Pass();
         pass.updateHeader();
-        pass.deleteExpired(/* isUploaded= */ false);
+        pass.deleteExpired(uploadedUntil);
     }
 
     /** A snapshot takes twice its size while it arrives. */
@@ -121,33 +122,31 @@ final class FolderMaintenance {
         /** Moment files with this or a later ID may still grow, so they are neither listed in the header nor uploaded. */
         private final FileId firstOpenId = momentLog.firstOpenFileId();
 
-        private final Set<Path> protectedRuns = activeRuns;
-        private final boolean wasAllowedToDelete = mayDelete;
+        private final Protection protectionAtStart = protection;
         private final BackupFolder backup = context.archive().read();
 
-        Pass() {
-            lastRead = backup;
-        }
+        Pass() { latestPass = this; }
 
         void updateHeader() throws IOException {
             Retention.updateHeader(context.archive(), backup, cutoff, firstOpenId);
         }
 
-        void deleteExpired(boolean isUploaded) throws IOException {
-            if (!wasAllowedToDelete || lastRead != backup) { // if lastRead differs, onSlowUpload has run a newer pass
-                return;
-            }
-            Instant safeCutoff = isUploaded || cutoff.isBefore(uploadedUntil) ? cutoff : uploadedUntil;
-            for (Path run : Retention.deleteExpired(backup, safeCutoff, protectedRuns)) {
+        /** @param uploadedBefore the data before this time has been uploaded */
+void deleteExpired(Instant uploadedBefore) throws IOException {
+if (latestPass != this || !(protectionAtStart instanceof Protection.ActiveRuns(Set<Path> protectedRuns))) {
+return;
+}
+Instant safeCutoff = cutoff.isBefore(uploadedBefore) ? cutoff : uploadedBefore;
+for (Path run : Retention.deleteExpired(backup, safeCutoff, protectedRuns)) {
                 context.events().accept("Deleted the expired backup data in " + run);
             }
             if (safeCutoff.isBefore(cutoff)) {
-                makeRoom(safeCutoff);
+                makeRoom(safeCutoff, protectedRuns);
             }
         }
 
         /** Deletes the oldest expired runs that are not uploaded. A full disk would stop the backup, which costs newer writes. */
-        private void makeRoom(Instant safeCutoff) throws IOException {
+        private void makeRoom(Instant safeCutoff, Set<Path> protectedRuns) throws IOException {
             for (Instant next : Retention.cutoffsBetween(backup, safeCutoff, cutoff)) {
                 if (disk.hasRoom(backup)) {
                     return;

@@ -24,6 +24,18 @@ import org.jspecify.annotations.Nullable;
  */
 final class ScanRound {
 
+    /** The phases, in their order. A round may skip the first or the last scan of the target, but not both. */
+    private enum Phase {
+        /** Frees the target's memory of stale keys before the source's keys arrive. */
+        FIRST_TARGET_SCAN,
+        SOURCE_SCAN,
+        /** The last scan begins with the next call, when the source's last keys have been copied. */
+        LAST_TARGET_SCAN_DUE,
+        LAST_TARGET_SCAN,
+        /** Only deferred keys are left. */
+        SCANNED
+    }
+
     /** Scanning pauses while this many large keys are deferred. */
     private static final int MAX_DEFERRED_KEYS = 1_000;
 
@@ -43,11 +55,13 @@ final class ScanRound {
     /** The large keys whose reads are deferred to limit the load on the source. */
     private final Map<DatabaseKey, Long> deferredSizes = new LinkedHashMap<>();
 
-    /** Null unless a scan of the target has more pages. */
+    private Phase phase;
+
+/** Null unless a scan of the target has more pages. */
     private @Nullable TargetKeyScan targetScan;
 
-    /** Whether the target has yet to be scanned after the source. */
-    private boolean needsFinalTargetScan;
+    /** False as long as the first scan has found no key in the target that the source has too, and so may lose. */
+    private boolean needsLastTargetScan;
 
     /** @param scansTargetFirst whether to scan the target before the source too, since many stale keys may take up its memory */
     ScanRound(
@@ -69,8 +83,10 @@ final class ScanRound {
         this.target = target;
         this.selection = selection;
         this.targetScan = scansTargetFirst ? scanTarget(target, SlotSets.all(), selection, targetKeys) : null;
-        this.needsFinalTargetScan = !scansTargetFirst;
+        this.needsLastTargetScan = !scansTargetFirst;
+this.phase = scansTargetFirst ? Phase.FIRST_TARGET_SCAN : Phase.SOURCE_SCAN;
         this.sourceScan = new SourceScan(source, source.databases(), selection.withoutMapping());
+skipFinishedPhases();
     }
 
     /** Returns a scan that adds the target's keys in these slots to a collection, under their source names. */
@@ -90,39 +106,58 @@ final class ScanRound {
         if (deferredSizes.size() >= MAX_DEFERRED_KEYS) {
             return List.of();
         }
-        if (needsFinalTargetScan && !isScanningTarget() && hasScannedSource()) {
-            needsFinalTargetScan = false;
-            targetScan = scanTarget(target, SlotSets.all(), selection, targetKeys);
-        }
-        if (targetKeys.isEmpty() && targetScan != null && !targetScan.scanNextPage()) {
-            targetScan = null;
-        }
-        if (isScanningTarget()) {
-            List<DatabaseKey> batch = take(targetKeys, maxKeys);
-            pacer.acquireKeys(batch.size());
-            batch.forEach(key -> databases.add(key.database()));
-            // Keep only the keys that EXISTS does not find at the source. The source scan yields the others.
-            List<DatabaseKey> missing = reader.findPossiblyMissing(batch);
-            needsFinalTargetScan |= !hasScannedSource() && missing.size() < batch.size();
-            return missing;
-        }
-        if (sourceKeys.isEmpty() && !sourceScan.isDone()) {
-            sourceKeys.addAll(sourceScan.nextPage(maxKeys));
-            // A page without a selected key loads the source too, so it counts as one key for throttling.
-            pacer.acquireKeys(sourceKeys.isEmpty() ? 1 : 0);
-        }
-        return take(sourceKeys, maxKeys);
-    }
+        if (phase == Phase.LAST_TARGET_SCAN_DUE) {
+targetScan = scanTarget(target, SlotSets.all(), selection, targetKeys);
+phase = Phase.LAST_TARGET_SCAN;
+}
+List<DatabaseKey> keys = switch (phase) {
+case FIRST_TARGET_SCAN, LAST_TARGET_SCAN -> nextTargetKeys(maxKeys);
+case SOURCE_SCAN -> nextSourceKeys(maxKeys);
+case LAST_TARGET_SCAN_DUE, SCANNED -> List.of();
+};
+skipFinishedPhases();
+return keys;
+}
 
-    private boolean hasScannedSource() {
-        return sourceKeys.isEmpty() && sourceScan.isDone();
-    }
+private void skipFinishedPhases() {
+boolean hasScannedTarget = targetScan == null && targetKeys.isEmpty();
+if (phase == Phase.FIRST_TARGET_SCAN && hasScannedTarget) {
+phase = Phase.SOURCE_SCAN;
+}
+if (phase == Phase.SOURCE_SCAN && sourceKeys.isEmpty() && sourceScan.isDone()) {
+phase = needsLastTargetScan ? Phase.LAST_TARGET_SCAN_DUE : Phase.SCANNED;
+}
+if (phase == Phase.LAST_TARGET_SCAN && hasScannedTarget) {
+phase = Phase.SCANNED;
+}
+}
 
-    private boolean isScanningTarget() {
-        return targetScan != null || !targetKeys.isEmpty();
-    }
+/** Yields only the keys that EXISTS does not find at the source. The source scan yields the others. */
+private List<DatabaseKey> nextTargetKeys(int maxKeys) throws RetryLaterException, InterruptedException {
+if (targetKeys.isEmpty() && targetScan != null && !targetScan.scanNextPage()) {
+targetScan = null;
+}
+List<DatabaseKey> batch = take(targetKeys, maxKeys);
+if (batch.isEmpty() && targetScan == null) {
+return batch;
+}
+pacer.acquireKeys(batch.size());
+batch.forEach(key -> databases.add(key.database()));
+List<DatabaseKey> missing = reader.findPossiblyMissing(batch);
+needsLastTargetScan |= !sourceScan.isDone() && missing.size() < batch.size();
+return missing;
+}
 
-    private static List<DatabaseKey> take(ArrayDeque<DatabaseKey> from, int maxKeys) {
+private List<DatabaseKey> nextSourceKeys(int maxKeys) throws RetryLaterException, InterruptedException {
+if (sourceKeys.isEmpty()) {
+sourceKeys.addAll(sourceScan.nextPage(maxKeys));
+// A page without a selected key loads the source too, so it counts as one key for throttling.
+pacer.acquireKeys(sourceKeys.isEmpty() ? 1 : 0);
+}
+return take(sourceKeys, maxKeys);
+}
+
+private static List<DatabaseKey> take(ArrayDeque<DatabaseKey> from, int maxKeys) {
         List<DatabaseKey> batch = new ArrayList<>();
         while (batch.size() < maxKeys && !from.isEmpty()) {
             batch.add(from.remove());
@@ -153,16 +188,13 @@ final class ScanRound {
 
     /** Whether the round cannot continue until deferred keys have been read. */
     boolean isWaitingForDeferred() {
-        return deferredSizes.size() >= MAX_DEFERRED_KEYS || (hasScanned() && !deferredSizes.isEmpty());
+        return deferredSizes.size() >= MAX_DEFERRED_KEYS || (phase == Phase.SCANNED && !deferredSizes.isEmpty());
     }
 
     boolean isDone() {
-        return hasScanned() && deferredSizes.isEmpty();
+        return phase == Phase.SCANNED && deferredSizes.isEmpty();
     }
 
-    private boolean hasScanned() {
-        return hasScannedSource() && !needsFinalTargetScan && !isScanningTarget();
-    }
 
     /**
      * Whether the round has certainly seen every key. During a slot migration it can miss a key that moves from a node not yet scanned to a

@@ -96,7 +96,7 @@ public final class ServerLink {
     private final ArrayDeque<CompletableFuture<Reply>> pending = new ArrayDeque<>();
 
     private @Nullable Runnable onReady;
-    private @Nullable Consumer<ByteBuf> rawReceiver;
+    
     private @Nullable Message closeReason;
     private @Nullable RequestWrapper wrapper;
     /** Maps the size of a socket read to the nanoseconds until the next one. */
@@ -113,26 +113,35 @@ public final class ServerLink {
     /** What has closed the connection, if that was an error of this process. It leaves a decoder in an unknown state. */
     private volatile @Nullable Error error;
 
-    private volatile boolean lost;
-    private volatile boolean closedWithNothingPending;
+    private volatile State state = State.OPEN;
     private final AtomicBoolean received = new AtomicBoolean();
     private final AtomicLong lastUnsentBytes = new AtomicLong();
 
-    /** Outstanding replies, and their receiver. */
-    private static final class Expected {
-        final Consumer<Reply> receiver;
-        int missing;
-        /** Receives all further bytes once this entry is first in the queue; null if replies are expected. */
-        final @Nullable Consumer<ByteBuf> rawReceiver;
+    private enum State {
+OPEN,
+/** Closed, perhaps with requests that the server has not answered. */
+LOST,
+CLOSED_WITH_NOTHING_PENDING
+}
 
-        Expected(Consumer<Reply> receiver, int missing, @Nullable Consumer<ByteBuf> rawReceiver) {
-            this.receiver = receiver;
-            this.missing = missing;
-            this.rawReceiver = rawReceiver;
-        }
-    }
+/** What the server owes for one write. */
+private sealed interface Expected {}
 
-    ServerLink(Channel channel, NodeAddress node, Listener listener, LongSupplier nanoClock, ReadPacer pacer) {
+/** Outstanding replies, and their receiver. */
+private static final class Replies implements Expected {
+final Consumer<Reply> receiver;
+int missing;
+
+Replies(Consumer<Reply> receiver, int missing) {
+this.receiver = receiver;
+this.missing = missing;
+}
+}
+
+/** All further input, undecoded. It never leaves the queue. */
+private record RawInput(Consumer<ByteBuf> receiver) implements Expected {}
+
+ServerLink(Channel channel, NodeAddress node, Listener listener, LongSupplier nanoClock, ReadPacer pacer) {
         this.pacer = pacer;
         this.nanoClock = nanoClock;
         this.roundTrips = new RoundTripEstimator(nanoClock);
@@ -165,7 +174,7 @@ public final class ServerLink {
     }
 
     public boolean isLost() {
-        return lost;
+        return state != State.OPEN;
     }
 
     /** The error of this process that has closed the connection, such as a lack of memory; otherwise null. */
@@ -175,7 +184,7 @@ public final class ServerLink {
 
     /** Whether the connection is closed, and the server had answered all requests. */
     public boolean isClosedWithNothingPending() {
-        return closedWithNothingPending;
+        return state == State.CLOSED_WITH_NOTHING_PENDING;
     }
 
     /** Sets the wrapper for all further requests; null for none. {@link #stream} must not be used while a wrapper is set. */
@@ -203,7 +212,7 @@ public final class ServerLink {
     public CompletableFuture<Reply> call(RespCommand command) {
         CompletableFuture<Reply> result = new CompletableFuture<>();
         runOnLoop(() -> {
-            if (lost) {
+            if (isLost()) {
                 result.completeExceptionally(noReplyError());
             } else {
                 pending.add(result);
@@ -240,7 +249,7 @@ public final class ServerLink {
     }
 
     private void pingIfIdle() {
-        if (!usedSinceIdleCheck && !isInTransaction && !mayEndMidRequest && expected.isEmpty() && rawReceiver == null) {
+        if (!usedSinceIdleCheck && !isInTransaction && !mayEndMidRequest && expected.isEmpty() ) {
             sendCommand(RespCommand.of("PING"), reply -> {});
         }
         usedSinceIdleCheck = false;
@@ -253,7 +262,7 @@ public final class ServerLink {
      * @param receiver receives the replies in order, on the event loop. It is not notified if the connection is lost.
      */
     public void send(ByteBuf requests, int replies, Consumer<Reply> receiver) {
-        write(requests, replies == 0 ? null : new Expected(receiver, replies, null));
+        write(requests, replies == 0 ? null : new Replies(receiver, replies));
     }
 
     /**
@@ -261,12 +270,12 @@ public final class ServerLink {
      * Each buffer is released when the receiver returns. Commands can still be sent, but get no replies.
      */
     public void stream(RespCommand command, Consumer<ByteBuf> receiver) {
-        write(encoded(command), new Expected(reply -> {}, 1, receiver));
+        write(encoded(command), new RawInput(receiver));
     }
 
     /** As {@link #stream(RespCommand, Consumer)} without a command, for a caller that decodes all further replies itself. */
     public void stream(Consumer<ByteBuf> receiver) {
-        write(Unpooled.EMPTY_BUFFER, new Expected(reply -> {}, 1, receiver));
+        write(Unpooled.EMPTY_BUFFER, new RawInput(receiver));
     }
 
     /** From now on, pauses between socket reads as suits a replication stream; see {@link ReadPacer}. */
@@ -308,11 +317,15 @@ public final class ServerLink {
         try {
             loop.execute(action);
         } catch (RejectedExecutionException shutDown) {
-            lost = true;
+            onLoopShutDown();
         }
     }
 
-    private ByteBuf encoded(RespCommand command) {
+    private void onLoopShutDown() {
+if (state == State.OPEN) { state = State.LOST; }
+}
+
+private ByteBuf encoded(RespCommand command) {
         ByteBuf request = buffer(128);
         command.writeTo(request);
         return request;
@@ -326,23 +339,23 @@ public final class ServerLink {
         try {
             loop.execute(() -> writeNow(requests, replies));
         } catch (RejectedExecutionException shutDown) {
-            lost = true;
+            onLoopShutDown();
             requests.release();
         }
     }
 
     private void writeNow(ByteBuf requests, @Nullable Expected replies) {
-        if (lost) {
+        if (isLost()) {
             requests.release();
             return;
         }
         usedSinceIdleCheck = true;
         mayEndMidRequest = replies == null;
         if (wrapper != null) {
-            RequestWrapper.Wrapped wrapped = wrapper.wrap(requests, replies == null ? reply -> {} : replies.receiver);
+            RequestWrapper.Wrapped wrapped = wrapper.wrap(requests, replies instanceof Replies batch ? batch.receiver : _ -> {});
             flush(
                     wrapped.requests(),
-                    wrapped.replies() == 0 ? null : new Expected(wrapped.receiver(), wrapped.replies(), null));
+                    wrapped.replies() == 0 ? null : new Replies(wrapped.receiver(), wrapped.replies()));
         } else {
             flush(requests, replies);
         }
@@ -378,11 +391,11 @@ public final class ServerLink {
         received.set(true);
         currentReadBytes += bytes.readableBytes();
         try {
-            while (bytes.isReadable() && !lost && error == null) {
-                if (rawReceiver != null) {
-                    rawReceiver.accept(bytes);
+            while (bytes.isReadable() && !isLost() && error == null) {
+                Expected first = expected.peek();
+if (first instanceof RawInput raw) { raw.receiver().accept(bytes);
                     bytes.skipBytes(bytes.readableBytes());
-                } else if (!dispatchReply(bytes)) {
+                } else if (!dispatchReply(bytes, (Replies) first)) {
                     return;
                 }
             }
@@ -391,12 +404,7 @@ public final class ServerLink {
         }
     }
 
-    private boolean dispatchReply(ByteBuf bytes) {
-        Expected first = expected.peek();
-        if (first != null && first.rawReceiver != null) {
-            rawReceiver = first.rawReceiver;
-            return true;
-        }
+    private boolean dispatchReply(ByteBuf bytes, @Nullable Replies first) {
         Reply reply = decoder.next(bytes);
         if (reply == null) {
             return false;
@@ -431,11 +439,10 @@ public final class ServerLink {
     }
 
     private void onChannelClosed() {
-        if (lost) {
+        if (isLost()) {
             return;
         }
-        lost = true;
-        closedWithNothingPending = expected.isEmpty();
+        state = expected.isEmpty() ? State.CLOSED_WITH_NOTHING_PENDING : State.LOST;
         expected.clear();
         CompletableFuture<Reply> call;
         while ((call = pending.poll()) != null) {

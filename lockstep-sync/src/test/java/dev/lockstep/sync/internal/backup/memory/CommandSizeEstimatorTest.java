@@ -24,8 +24,8 @@ class CommandSizeEstimatorTest {
             MemoryLayout.Allocator.JEMALLOC_8);
 
     private static MemoryEstimate estimate(long heapBytes, int times, String... lines) throws Exception {
-        KeySizeTable table = new KeySizeTable(LAYOUT, heapBytes, key -> true);
-        CommandSizeEstimator sizes = new CommandSizeEstimator(key -> table, RdbFormat.REDIS_7);
+        SimulatedServer server = new SimulatedServer(LAYOUT, heapBytes, key -> true);
+        CommandSizeEstimator sizes = new CommandSizeEstimator(key -> server, RdbFormat.REDIS_7);
         for (int i = 0; i < times; i++) {
             for (String line : lines) {
                 sizes.apply(
@@ -34,7 +34,7 @@ class CommandSizeEstimatorTest {
                                 line.replace("#", "" + i).replace("$", KILOBYTE).split(" ", -1)));
             }
         }
-        return table.estimate();
+        return server.estimate();
     }
 
     @ParameterizedTest

@@ -37,7 +37,7 @@ class FolderMaintenanceTest {
                     true);
             ClosedFileUploader closed = new ClosedFileUploader(
                     made.folder, false, List.of(), Duration.ofHours(1), clock, tidying::onSlowUpload);
-            tidying.protectRuns(Set.of(), false);
+            tidying.protect(new FolderMaintenance.Protection.ActiveRuns(Set.of()));
 
             tidying.runOnce(closed);
             tidying.setClockSkew(Duration.ofDays(30));
@@ -72,7 +72,7 @@ class FolderMaintenanceTest {
             List<String> upload = List.of("test", "-e", online.toString(), "-a");
             ClosedFileUploader uploader = new ClosedFileUploader(
                     made.folder, false, upload, Duration.ofHours(1), clock, tidying::onSlowUpload);
-            tidying.protectRuns(Set.of(), false);
+            tidying.protect(new FolderMaintenance.Protection.ActiveRuns(Set.of()));
             tidying.setClockSkew(Duration.ZERO);
 
             assertThatThrownBy(() -> tidying.runOnce(uploader)).isInstanceOf(IOException.class);
