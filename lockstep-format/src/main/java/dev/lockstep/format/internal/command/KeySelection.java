@@ -24,8 +24,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys that a copy (a sync job) or a load (an import of files) reads from its source and manages in the target, and how their databases
- * and names are mapped. Immutable.
+ * The keys that a copy or a load (an import of files) reads from its source and manages in the target, and how their databases and names
+ * are mapped. Immutable.
  *
  * <p>Methods take the target's database numbers and key names, unless a method or parameter name says "source". With the prefix mapping
  * {@code a:} to {@code b:}, for example, {@code selects} takes {@code b:1}, and applies the patterns to {@code a:1}.

@@ -246,7 +246,6 @@ public final class VerifiedServerData implements AutoCloseable {
             CommandStream stream =
                     file.commands(intactEnd, part.length(), position -> progress.onBuffered(position - intactEnd));
             try {
-                // A unit is one command or one whole transaction.
                 for (ReplicationUnit unit = stream.next(0); unit != null; unit = stream.next(0)) {
                     for (int i = 0; i < unit.commandCount(); i++) {
                         droppedSlots.onCommand(unit.command(i), ++commandCount);

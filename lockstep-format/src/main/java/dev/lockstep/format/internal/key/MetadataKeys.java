@@ -6,12 +6,10 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * The names of the keys in which a copy (a sync job from a source to a target) stores its own state, in database 0 of the target. They are
- * not user data. Each name consists of {@code prefix()}, a hash tag that selects a slot, and a suffix. Keys that are not per slot live in
- * slot 0.
+ * The names of the keys in which a copy stores its own state, in database 0 of the target. They are not user data. Each name consists of
+ * {@code prefix()}, a hash tag that selects a slot, and a suffix. Keys that are not per slot live in slot 0.
  *
- * <p>A <em>member</em> is one of several processes that share a copy. A <em>cut-over</em> ends a copy, and hands the target to the
- * application. docs/internals/sync.md describes the contents of the keys.
+ * <p>docs/internals/sync.md describes the contents of the keys.
  *
  * @param name the name of a copy that shares its target with others; otherwise empty
  */
@@ -58,7 +56,7 @@ public record MetadataKeys(String name) {
         return checkpointKey(0) + ":lanes";
     }
 
-    /** Names the process that holds the lease, which is the exclusive right to copy into the target. */
+    /** Names the process that holds the lease. */
     public String leaseOwnerKey() {
         return checkpointKey(0) + ":owner";
     }

@@ -15,11 +15,7 @@ import java.util.function.Consumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Exclusive write access to a backup folder: holds its lock, maintains its header file, and allocates file names. The folder contains
- * <em>runs</em> (a shard's snapshot and the writes after it) and <em>moments</em> (the replication positions of all shards at one time).
- * Thread-safe.
- */
+/** Exclusive write access to a backup folder: holds its lock, maintains its header file, and allocates file names. Thread-safe. */
 public final class BackupArchive implements AutoCloseable {
     private static final String LOCK_FILE = ".lock";
     private static final String SPOOL_FOLDER = ".spool";

@@ -35,10 +35,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * A read-only view of a backup folder at the time it was opened. Immutable.
  *
- * <p>A <em>run</em> is a shard's snapshot and the writes after it. A <em>moment</em> records the replication positions of all shards at one
- * time, and is restorable if runs contain them all. Periodic moments are recorded every second; named ones on request ("exact") or before a
- * key loss.
- *
  * <p>This takes no lock, so a backup may be running. Opening checks file sizes, but not checksums. Every method throws
  * {@link OperatorNeededException} if the folder cannot be read.
  */

@@ -19,8 +19,7 @@ import java.util.stream.Stream;
 
 /**
  * Reads a backup folder's metadata, and checks it against the header's list of required files. The metadata consists of the header, the
- * moment files (recorded restore points), and the index of each run (a shard's snapshot and the writes after it). Of data files, only the
- * last bytes are read.
+ * moment files (recorded restore points), and the index of each run. Of data files, only the last bytes are read.
  */
 final class BackupMetadataReader {
 

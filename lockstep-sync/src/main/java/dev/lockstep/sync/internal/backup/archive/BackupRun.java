@@ -18,8 +18,8 @@ import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A run of a backup, as read from disk: one shard's snapshot, followed by its gapless replication stream in <em>increments</em>
- * (incremental AOF files). This class determines up to which replication offset the run can be restored, and from which files. Immutable.
+ * A run of a backup, as read from disk: one shard's snapshot, followed by its gapless replication stream in increments. This class
+ * determines up to which replication offset the run can be restored, and from which files. Immutable.
  *
  * <p>The run's <em>index</em> file lists its data files. A file is <em>closed</em> once the backup has finished it and recorded its size
  * and checksum in the index. Only the last increment may still be <em>open</em>. After each fsync the backup appends a <em>marker</em> line

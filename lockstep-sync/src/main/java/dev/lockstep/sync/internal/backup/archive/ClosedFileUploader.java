@@ -26,8 +26,8 @@ import java.util.zip.GZIPOutputStream;
 /** Compresses the files that a backup has finished writing, and runs the user's upload command once for each. Confined to one thread. */
 public final class ClosedFileUploader {
     /* A log in the folder lists the uploaded files, so a restart neither repeats nor skips an upload. Files are uploaded before the
-     * metadata that refers to them: first the data files of each run (a shard's snapshot and the writes after it), then the runs' indexes,
-     * then the moment files (the recorded restore points), and the header last. */
+     * metadata that refers to them: first the data files of each run, then the runs' indexes, then the moment files (the recorded restore
+     * points), and the header last. */
 
     private static final String UPLOAD_LOG_FILE = ".handed";
     private static final Duration COMMAND_TIMEOUT = Duration.ofHours(6);

@@ -14,9 +14,9 @@ import java.util.zip.ZipException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Scans an increment (incremental AOF file) of a backup for the file position of a replication offset, so that a restore knows where to
- * stop reading. On the way it verifies the <em>markers</em> ({@code EndMarker}): comment lines that the backup appends after each fsync,
- * with the replication offset and a checksum of all preceding bytes.
+ * Scans an increment of a backup for the file position of a replication offset, so that a restore knows where to stop reading. On the way
+ * it verifies the <em>markers</em> ({@code EndMarker}): comment lines that the backup appends after each fsync, with the replication offset
+ * and a checksum of all preceding bytes.
  */
 final class IncrementScanner {
     /* A unit is a command or a transaction, with any SELECT before it. It advances the offset by its length. Where the file differs from

@@ -8,7 +8,7 @@ import java.util.Optional;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 
-/** Finds the evidence that the latest moment (restore point) of a backup lacks keys that its source has lost. Pure functions. */
+/** Finds the evidence that the latest moment of a backup lacks keys that its source has lost. Pure functions. */
 public final class KnownLosses {
 
     private KnownLosses() {}

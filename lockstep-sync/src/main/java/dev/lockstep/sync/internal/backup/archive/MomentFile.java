@@ -14,8 +14,7 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A backup's text file of consecutive moments with the same replication IDs. A moment is a restore point: the replication offset of every
- * shard at one time. Immutable.
+ * A backup's text file of consecutive moments with the same replication IDs. Immutable.
  *
  * <p>Header lines {@code shard REPLICATION_ID SLOTS} are followed by one line per moment: {@code EPOCH_MILLIS OFFSET:KEYS ...}.
  *

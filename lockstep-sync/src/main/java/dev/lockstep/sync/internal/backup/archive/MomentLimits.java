@@ -5,9 +5,8 @@ import java.time.Duration;
 /**
  * The time limits that decide whether a backup can restore a given second.
  *
- * <p>A backup records one moment (the replication positions of all primaries) per second. It queries the primaries 90 ms before the full
- * second, or earlier over a slow network, and stamps the moment with the time at which the last one answered. A missing moment has these
- * consequences:
+ * <p>A backup records one moment per second. It queries the primaries 90 ms before the full second, or earlier over a slow network, and
+ * stamps the moment with the time at which the last one answered. A missing moment has these consequences:
  *
  * <ol>
  *   <li>A restore takes the latest moment at or before the requested time, and refuses it if it is more than {@link #MAX_LEAD} before that

@@ -12,8 +12,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Appends a backup's moments (restore points: the replication positions of all shards at one time) to its moment files. A new file starts
- * after a gap, at a change of replication IDs, and at a size limit. Thread-safe.
+ * Appends a backup's moments to its moment files. A new file starts after a gap, at a change of replication IDs, and at a size limit.
+ * Thread-safe.
  */
 public final class MomentLog {
     /** The name prefix of the moments that {@code --moment-every} records, which are consistent across all shards. */

@@ -26,12 +26,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Selects the moment (recorded point in time) of a backup to restore: the latest, or by time or name. Each method throws
- * {@link OperatorNeededException} if the backup lacks the moment; the message names the nearest ones. Immutable.
+ * Selects the moment of a backup to restore: the latest, or by time or name. Each method throws {@link OperatorNeededException} if the
+ * backup lacks the moment; the message names the nearest ones. Immutable.
  *
- * <p>A run is a shard's snapshot and the writes after it. A segment is a sequence of restorable moments that need the same runs. Periodic
- * moments are recorded every second, and have an empty name. Named moments are either exact (consistent across shards), or precede an
- * incident (a key loss at the source). A salvage is the fallback that restores each shard separately, as far as its data goes.
+ * <p>Periodic moments have an empty name. A salvage is the fallback that restores each shard separately, as
+ * far as its data goes.
  */
 public final class MomentSelector {
     private static final String SALVAGE_HINT =

@@ -7,8 +7,7 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A key loss at a backup's source. It is stored with the moment (restore point) before the loss, which the backup names automatically.
- * Immutable.
+ * A key loss at a backup's source. It is stored with the moment before the loss, which the backup names automatically. Immutable.
  *
  * @param time when the loss was detected
  * @param description a sentence without its full stop

@@ -12,8 +12,8 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * Detects that a server with other data has taken the address of a backup's source, and pins the last moment (restore point) of the former
- * one. One thread at a time may use it.
+ * Detects that a server with other data has taken the address of a backup's source, and pins the last moment of the former one. One thread
+ * at a time may use it.
  *
  * <p>A new replication ID is no evidence, since an idle primary changes it. Nor is a new process, which may have loaded the same data. If
  * both are new, the names of the keys decide.

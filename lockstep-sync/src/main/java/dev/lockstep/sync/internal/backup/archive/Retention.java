@@ -19,15 +19,13 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Decides which moments (restore points) and runs (a shard's snapshot and the writes after it) a backup keeps, and deletes the rest. It
- * keeps the moments since a cutoff, the last moments of the previous run, and the pinned moments. While no moment is restorable, it keeps
- * everything. Immutable.
+ * Decides which moments and runs a backup keeps, and deletes the rest. It keeps the moments since a cutoff, the last moments of the
+ * previous run, and the pinned moments. While no moment is restorable, it keeps everything. Immutable.
  *
- * <p><em>Periodic</em> moments are recorded every second. When the source loses keys (an <em>incident</em>), as by an accidental FLUSHALL,
- * the backup also saves the preceding moment under a name. The moments before the largest losses are <em>pinned</em>: they do not expire
- * until the user releases them.
+ * <p>When the source loses keys (an <em>incident</em>), as by an accidental FLUSHALL, the backup also saves the preceding moment under a
+ * name. The moments before the largest losses are <em>pinned</em>: they do not expire until the user releases them.
  *
- * <p>A <em>segment</em> is a sequence of restorable moments that need the same runs. A named moment is a segment by itself.
+ * <p>A named moment is a segment by itself.
  */
 public final class Retention {
     /**

@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One data file of a backup run: a shard's RDB snapshot, or one of the increments (incremental AOF files) that follow it. Immutable.
+ * One data file of a backup run: a shard's RDB snapshot, or one of the increments that follow it. Immutable.
  *
  * @param uncompressedPath the path without the {@code .gz} suffix
  * @param number 0 for the snapshot; increments count from 1

@@ -19,9 +19,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The index file of a backup run, which is one shard's snapshot and the increments (incremental AOF files) after it. The index lists these
- * files with their replication offsets and checksums. Each process that resumes a run writes an index with a new name. Indexes of the older
- * backup format 1 can still be read. Immutable.
+ * The index file of a backup run. The index lists these files with their replication offsets and checksums. Each process that resumes a run
+ * writes an index with a new name. Indexes of the older backup format 1 can still be read. Immutable.
  *
  * @param startedAt when the snapshot began to arrive
  * @param lineage the run's successive replication IDs, each with the offset from which it applies

@@ -39,8 +39,8 @@ import java.util.zip.CheckedInputStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Appends a shard's replication stream to a backup run: a snapshot followed by increments (incremental AOF files). After a failure, discard
- * the writer and call {@link #resume}. Confined to one thread.
+ * Appends a shard's replication stream to a backup run. After a failure, discard the writer and call {@link #resume}. Confined to one
+ * thread.
  */
 public final class RunWriter implements AutoCloseable {
     /* After each fsync, the writer appends a marker: a comment line (EndMarker) with the replication offset and a checksum of the file so

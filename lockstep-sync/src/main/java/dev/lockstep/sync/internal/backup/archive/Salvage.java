@@ -20,9 +20,9 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The last-resort restore for a backup without a usable moment (a recorded position of all shards at one time). It restores each shard
- * independently, from the run (snapshot and later writes) that reaches furthest. For example, if one shard's files are damaged after 10:00
- * and the others reach 10:30, only that shard loses the last half hour. The result describes each such loss for the user.
+ * The last-resort restore for a backup without a usable moment. It restores each shard independently, from the run that reaches furthest.
+ * For example, if one shard's files are damaged after 10:00 and the others reach 10:30, only that shard loses the last half hour. The
+ * result describes each such loss for the user.
  *
  * <p>The recorded moments still serve as <em>observations</em> of a shard's offset and slots at a known time.
  */

@@ -17,13 +17,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Determines which moments of a backup are restorable, which runs they need, and where the gaps are. Immutable.
- *
- * <p>A <em>run</em> is a shard's snapshot and the writes after it. A <em>moment</em> records the replication positions of all shards at one
- * time, and is restorable if runs contain them all. Periodic moments are recorded every second; named ones on request ("exact") or before a
- * key loss (an incident).
- */
+/** Determines which moments of a backup are restorable, which runs they need, and where the gaps are. Immutable. */
 final class Timeline {
 
     static final String MISSING_WRITES_REASON =

@@ -17,9 +17,8 @@ import java.util.Set;
 import java.util.zip.ZipException;
 
 /**
- * A backup run (a shard's snapshot and the AOF files after it) whose index file is missing or damaged. Most of the index can be rebuilt
- * from the manifest, the snapshot and the checkpoint lines in the AOF files. Those do not show failovers of the source, so only
- * {@code --salvage} uses the result.
+ * A backup run whose index file is missing or damaged. Most of the index can be rebuilt from the manifest, the snapshot and the checkpoint
+ * lines in the AOF files. Those do not show failovers of the source, so only {@code --salvage} uses the result.
  */
 record UnindexedRun(int shard, FileId id, Path folder) {
 

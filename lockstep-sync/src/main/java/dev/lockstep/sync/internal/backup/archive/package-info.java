@@ -5,6 +5,10 @@
  * offset. An <em>increment</em> is one file of that stream. A <em>moment</em> records each shard's replication position at one time,
  * whether or not that data has arrived; users know it as a restore point. Only the reader joins the two: a moment is restorable if runs
  * contain all its positions. So no crash or failover can leave a moment that points to wrong data.
+ *
+ * <p>A <em>periodic</em> moment is recorded every second. A named one is either <em>exact</em> (consistent across shards, and taken on
+ * request), or precedes an <em>incident</em>, in which the source lost keys. A <em>segment</em> is a sequence of restorable moments that
+ * need the same runs.
  */
 @NullMarked
 package dev.lockstep.sync.internal.backup.archive;

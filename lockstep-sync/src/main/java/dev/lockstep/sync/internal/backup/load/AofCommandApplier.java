@@ -80,7 +80,7 @@ final class AofCommandApplier implements AutoCloseable {
     }
 
     /**
-     * Applies one command of a unit (a single command or a transaction).
+     * Applies one command of a unit.
      *
      * @param nameAtTarget the command's name if the target has renamed it; otherwise null
      * @throws OperatorNeededException if the target cannot reproduce the command

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /** Passes each command of an AOF file to a handler, and adds the file name and byte position to any failure. */
 final class AofCommandReader {
 
-    /** Handles one command, given as its index in a unit (a single command or a transaction). */
+    /** Handles one command, given as its index in a unit. */
     interface Handler {
         void onCommand(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException;
     }

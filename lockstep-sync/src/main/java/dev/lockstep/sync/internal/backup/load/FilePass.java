@@ -162,7 +162,7 @@ final class FilePass {
                 && !SlotRange.toSet(EffectDecision.slotRanges(args)).intersects(slots);
     }
 
-    /** Applies the command at this index of a unit (a single command or a transaction). */
+    /** Applies the command at this index of a unit. */
     private void applyCommand(
             ReplicationUnit unit, int index, AofCommandApplier applier, OpaqueCommandForwarder forwarder)
             throws RetryLaterException, InterruptedException {

@@ -86,7 +86,7 @@ public final class FilePlanner {
     }
 
     /**
-     * Plans one command of a unit (a single command or a transaction), and discards the result.
+     * Plans one command of a unit, and discards the result.
      *
      * @throws OperatorNeededException if the target cannot reproduce the command
      */

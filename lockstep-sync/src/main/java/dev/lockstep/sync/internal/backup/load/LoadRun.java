@@ -33,7 +33,7 @@ import java.time.Duration;
  * <p>Besides the data, a load writes four kinds of keys for its own use:
  *
  * <ul>
- *   <li>The <em>lease</em>: an expiring lock that keeps other loads and copies (sync jobs) out of the target.
+ *   <li>The lease, which keeps other loads and copies out of the target.
  *   <li>The <em>unfinished marker</em>: it exists while the data is incomplete, so that a later load can detect that.
  *   <li><em>Temporary keys</em>, in which values are built before a rename. After a failure they are called <em>leftovers</em>.
  *   <li>The <em>WAIT markers</em> of {@code ReplicaWait}: one dummy key per primary, so that WAIT has a write to wait for.

@@ -88,9 +88,9 @@ final class OfflineCheck {
     }
 
     /**
-     * Checks one command of a unit (a single command or a transaction). An unknown command only causes a warning. Scripts are remembered,
-     * so that an EVALSHA without its script is detected. FUNCTION commands are simulated, and commands that read Lockstep's own temporary
-     * keys are skipped. Any other command is planned as a load would plan it, which throws if it cannot be replayed.
+     * Checks one command of a unit. An unknown command only causes a warning. Scripts are remembered, so that an EVALSHA without its script
+     * is detected. FUNCTION commands are simulated, and commands that read Lockstep's own temporary keys are skipped. Any other command is
+     * planned as a load would plan it, which throws if it cannot be replayed.
      */
     private void checkCommand(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
         RespCommand args = unit.command(index);

@@ -66,10 +66,7 @@ final class OpaqueCommandForwarder {
                 .toList();
     }
 
-    /**
-     * Handles one command of a unit (a single command or a transaction). Returns false for an ordinary command, which the caller must
-     * apply.
-     */
+    /** Handles one command of a unit. Returns false for an ordinary command, which the caller must apply. */
     boolean tryForward(ReplicationUnit unit, int index) throws RetryLaterException, InterruptedException {
         RespCommand args = unit.command(index);
         // Null for a command that Lockstep does not know, which is treated as a module command.

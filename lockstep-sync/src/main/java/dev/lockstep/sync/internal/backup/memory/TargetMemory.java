@@ -33,9 +33,8 @@ import java.util.stream.Stream;
  * Both figures include the growth of the replication backlog.
  *
  * <p>The plan says whether files may be loaded in parallel, and which primaries are <em>guarded</em>: monitored during the load, to keep a
- * reserve free for applications. It also has the number of <em>rounds</em>. A load with {@code --existing keep} builds keys under temporary
- * names, and drops those that it does not need. If memory is short, it passes over the files several times, with a part of the keys in each
- * round.
+ * reserve free for applications. It also has the number of <em>rounds</em>. A load with {@code --existing keep} builds keys under temporary names,
+ * and drops those that it does not need. If memory is short, it passes over the files several times, with a part of the keys in each round.
  */
 public final class TargetMemory {
 

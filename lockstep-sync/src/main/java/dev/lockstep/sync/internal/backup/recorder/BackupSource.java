@@ -68,7 +68,7 @@ public final class BackupSource implements AutoCloseable {
                 .toList();
     }
 
-    /** Creates the sampler that reads the replication positions of all primaries for each moment (restore point). */
+    /** Creates the sampler that reads the replication positions of all primaries for each moment. */
     MomentSource newMomentSource(Clock clock) {
         return new MomentSource(source, clock);
     }

@@ -19,8 +19,8 @@ import java.time.Instant;
 import java.util.List;
 
 /**
- * The main loop of a backup. The calling thread supervises the recorders, which write each shard's snapshot and stream to a <em>run</em> on
- * disk. A second thread records a <em>moment</em> (restore point) every second. A third compresses, uploads and deletes files.
+ * The main loop of a backup. The calling thread supervises the recorders, which write each shard's snapshot and stream to a run on disk. A
+ * second thread records a moment every second. A third compresses, uploads and deletes files.
  */
 public final class BackupSupervisor {
     private static final long SECOND_MILLIS = 1_000;

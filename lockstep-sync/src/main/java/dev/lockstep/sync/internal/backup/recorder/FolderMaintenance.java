@@ -15,8 +15,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Maintains a backup folder: updates the header's file list, compresses and uploads closed files, and deletes expired moments (restore
- * points) and runs (snapshots with their later writes). One thread at a time may use it.
+ * Maintains a backup folder: updates the header's file list, compresses and uploads closed files, and deletes expired moments and runs. One
+ * thread at a time may use it.
  */
 final class FolderMaintenance {
     private static final Duration CLOCK_SKEW_WARNING_THRESHOLD = Duration.ofMinutes(5);

@@ -34,8 +34,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Tracks incidents at a backup's source: flushes seen in the replication streams, and key losses seen in the key counts. For each, it
- * stores the preceding moment (restore point) under a name, and tells the user how to restore it. If the start of a loss is uncertain, it
- * names several candidate moments. Thread-safe.
+ * stores the preceding moment under a name, and tells the user how to restore it. If the start of a loss is uncertain, it names several
+ * candidate moments. Thread-safe.
  *
  * <p>Incidents are queued, and {@link #recordDueIncidents} stores them a few seconds later. A moment before the loss of most keys may be
  * <em>pinned</em>, which exempts it from expiry. A <em>clean-up</em> is an apparent loss: a restore into the source has deleted its
@@ -348,8 +348,8 @@ final class IncidentTracker {
     }
 
     /**
-     * Whether the moment's offset in the flushed shard is not past the flush. Offsets are compared only within the same run (a snapshot and
-     * its stream), or under the same replication ID.
+     * Whether the moment's offset in the flushed shard is not past the flush. Offsets are compared only within the same run, or under the
+     * same replication ID.
      */
     private static boolean isBefore(RecordedMoment moment, List<BackupRun> runs, Flush flush) {
         return IntStream.range(0, runs.size())

@@ -17,8 +17,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects mass key losses from the key counts in a backup's moments (its per-second restore points), and finds the moments before them. Not
- * thread-safe.
+ * Detects mass key losses from the key counts in a backup's moments, and finds the moments before them. Not thread-safe.
  *
  * <p>A loss is <i>pending</i> once the count is below half of its peak within a day. It is reported when the count stops falling, so that
  * one deletion is one loss. The peak says little about when the loss began, since counts rise and fall with normal traffic (the <i>daily

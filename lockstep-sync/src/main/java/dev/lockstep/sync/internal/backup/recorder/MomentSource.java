@@ -26,10 +26,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Captures a backup's moments (restore points) by querying all primaries in parallel for their replication positions and slots. Confined to
- * one thread.
- */
+/** Captures a backup's moments by querying all primaries in parallel for their replication positions and slots. Confined to one thread. */
 final class MomentSource implements AutoCloseable {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(2);

@@ -17,7 +17,7 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One primary's state, read in a single transaction. The samples of all primaries combine into a moment (restore point) of a backup.
+ * One primary's state, read in a single transaction. The samples of all primaries combine into a moment of a backup.
  *
  * @param clusterNodes the reply to {@code CLUSTER NODES}; empty outside a Redis Cluster
  * @param migrationsIn how many keys it has received through {@code MIGRATE}

@@ -19,8 +19,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Manages one {@link ShardRecorder} per shard of a backup. Each writes a <em>run</em>: a snapshot and the writes after it. While a new
- * snapshot arrives, a shard has two recorders, so that its runs overlap. Confined to one thread.
+ * Manages one {@link ShardRecorder} per shard of a backup. Each writes a run. While a new snapshot arrives, a shard has two recorders, so
+ * that its runs overlap. Confined to one thread.
  */
 final class RecorderGroup {
 

@@ -46,9 +46,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Backs up one shard over one PSYNC connection. The connection fills a spool (disk buffer), from which the recorder writes a <em>run</em>:
- * a snapshot followed by increments (AOF files). Each full resynchronization begins a new {@link Generation} in the spool, which becomes a
- * new run. The recorder has its own thread, and retries after every failure.
+ * Backs up one shard over one PSYNC connection. The connection fills a spool, from which the recorder writes a run. Each full
+ * resynchronization begins a new {@link Generation} in the spool, which becomes a new run. The recorder has its own thread, and retries
+ * after every failure.
  */
 final class ShardRecorder {
 
@@ -392,7 +392,7 @@ final class ShardRecorder {
         }
     }
 
-    /** Appends commands and transactions (units) for one commit interval. Returns whether all data received so far has been read. */
+    /** Appends units for one commit interval. Returns whether all data received so far has been read. */
     private boolean appendUntilCommitDue(
             CommandStream stream, RunWriter writer, Generation generation, OpenImports imports)
             throws IOException, InterruptedException {

@@ -32,7 +32,6 @@ final class StalenessMonitor implements AutoCloseable {
     /** Since when the source is known not to be stale; null while it is or may be. */
     private @Nullable Instant freshSince = Instant.MIN;
 
-    /** @param nanoClock monotonic nanoseconds */
     StalenessMonitor(ServerAccess source, Path folder, BackupListener listener, LongSupplier nanoClock) {
         this.abandonment = AbandonmentWatcher.start(source, "backup", nanoClock);
         this.stoppedCopyDetector = new StoppedCopyDetector(source, listener::event);

@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Detects that a backup's source is the target of a {@code sync} whose process has stopped, in which case the backup keeps saving outdated
- * data. Each sync process registers as a writer in its target, and renews a lease (an expiring key) there while it runs. A registered
- * writer without a lease has therefore stopped. Confined to one thread.
+ * data. Each sync process registers as a writer in its target, and renews a lease there while it runs. A registered writer without a lease
+ * has therefore stopped. Confined to one thread.
  */
 final class StoppedCopyDetector implements AutoCloseable {
 

@@ -16,8 +16,7 @@ import org.slf4j.LoggerFactory;
  * The mutable progress of one source shard's copy, from which {@code SyncProgress.Lane} reports (one per shard) are built. It also notifies
  * the user's listener of phase changes and failures. The copy's thread writes it, and any thread may read it.
  *
- * <p>A copy either follows the replication stream (PSYNC), or reads changed keys individually (key by key, or "keywise"). It is
- * <em>live</em> once it has copied the existing data and caught up.
+ * <p>A copy either follows the replication stream (PSYNC), or reads changed keys individually (key by key, or "keywise").
  *
  * <p>The lag of a PSYNC copy is the age of the oldest write that is not applied yet. It is the larger of two measures: since the
  * primary was seen to have that write, and since it arrived. The second also works while the primary cannot be polled.

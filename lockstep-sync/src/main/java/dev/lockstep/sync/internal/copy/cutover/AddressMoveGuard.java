@@ -9,8 +9,7 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 
 /**
- * Aborts a cut-over (the final switch from source to target) if a managed service has pointed its address to a new primary, while the copy
- * is still connected to the former primary.
+ * Aborts a cut-over if a managed service has pointed its address to a new primary, while the copy is still connected to the former primary.
  */
 public final class AddressMoveGuard {
 

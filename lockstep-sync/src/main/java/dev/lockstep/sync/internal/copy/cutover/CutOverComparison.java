@@ -22,8 +22,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Verifies during a cut-over (the final switch from source to target) that the target equals the source. It covers the slots that this
- * process copies: all, or a part if several processes (members) share the copy. Confined to one thread.
+ * Verifies during a cut-over that the target equals the source. It covers the slots that this process copies: all, or a part if several
+ * members share the copy. Confined to one thread.
  *
  * <p>The keys are compared by a {@link Proof}. If that is an {@link IncrementalProof}, an <em>early</em> comparison checks all keys while
  * writes continue, and tracks the keys that change. Only those remain to be compared once writes have stopped, which keeps the downtime

@@ -22,8 +22,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs one cut-over: compares source and target, stops the source's writes, applies and compares the rest, ends the copy, and hands the
- * target to the application. {@link CutOverDecision} chooses the steps. If several processes (members) share the copy, this runs in member
- * 0, and the others are its followers. Confined to one thread.
+ * target to the application. {@link CutOverDecision} chooses the steps. If several members share the copy, this runs in member 0, and the
+ * others are its followers. Confined to one thread.
  *
  * <p>The <em>early</em> comparison runs while writes continue. Writes then stop in one of three ways:
  *

@@ -18,9 +18,8 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The leader's handle on the other processes (members) of a shared copy during a cut-over, the final switch from source to target. It sends
- * them instructions, and waits for their acknowledgements. Member 0 is the leader; a single process has no followers. Confined to one
- * thread.
+ * The leader's handle on the other members of a shared copy during a cut-over. It sends them instructions, and waits for their
+ * acknowledgements. Member 0 is the leader; a single process has no followers. Confined to one thread.
  *
  * <p>Instructions are numbered. Number 0 tells a follower to compare its slots of source and target while writes continue; it is
  * <em>ready</em> once it has acknowledged that. Later instructions come after writes have stopped.

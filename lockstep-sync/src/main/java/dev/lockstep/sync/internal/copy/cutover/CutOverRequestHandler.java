@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Executes a {@link CutOverRequest} on a running copy: stops the source's writes, verifies the target, and ends the copy. If several
- * processes (members) share the copy, member 0 coordinates the cut-over, and the others follow its instructions.
+ * members share the copy, member 0 coordinates the cut-over, and the others follow its instructions.
  *
  * @param proofFactory creates the {@link Proof} (the check that source and target are equal), which passes its detailed result to the given
  *     consumer

@@ -20,9 +20,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Polls the target for {@link CutOverRequest}s (requests to end the copy and switch to the target) addressed to this process, executes them
- * one at a time, and writes their status back. Requests come from the operator or, in a copy shared by several processes (members), from
- * the leader, member 0. Thread-safe.
+ * Polls the target for {@link CutOverRequest}s addressed to this process, executes them one at a time, and writes their status back.
+ * Requests come from the operator or, in a copy shared by several members, from the leader, member 0. Thread-safe.
  */
 public final class CutOverRequestReceiver implements AutoCloseable {
     /* One thread communicates with the target, and another runs the cut-over. So the status is renewed during even the longest step, and a
@@ -145,7 +144,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
     private @Nullable CutOverRequest acceptNextRequest() throws InterruptedException {
         try {
             CutOverRequest request = mailbox.readRequest();
-            // A request names its recipient by the owner of the lease, the lock that this process holds in the target.
+            // A request names its recipient by the owner of the lease.
             if (request == null
                     || request.isCancelled()
                     || request.id().equals(status.requestId())

@@ -19,11 +19,11 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Sends one {@link CutOverRequest} (a request to end a copy and switch to its target) to a running copy, through a key in the target. It
- * keeps renewing the request, and relays the copy's status to a listener until the cut-over has ended. Confined to one thread.
+ * Sends one {@link CutOverRequest} to a running copy, through a key in the target. It keeps renewing the request, and relays the copy's
+ * status to a listener until the cut-over has ended. Confined to one thread.
  *
- * <p>The operator's command uses it. If several processes (members) share the copy, their leader, member 0, also uses it to send
- * instructions to each other member.
+ * <p>The operator's command uses it. If several members share the copy, their leader, member 0, also uses it to send instructions to each
+ * other member.
  */
 public final class CutOverRequestSender implements AutoCloseable {
     /* The sender never simply exits: the cut-over could then succeed with nobody there to switch the application. It marks the request as
@@ -83,9 +83,7 @@ public final class CutOverRequestSender implements AutoCloseable {
         this(target, metadataKeys, Member.ONLY, listener, nanoClock);
     }
 
-    /**
-     * For requests from the leader of a shared copy to another process (member). Other threads may then call the package-private methods.
-     */
+    /** For requests from the leader of a shared copy to another member. Other threads may then call the package-private methods. */
     CutOverRequestSender(
             ServerAccess target,
             MetadataKeys metadataKeys,
@@ -141,8 +139,8 @@ public final class CutOverRequestSender implements AutoCloseable {
     }
 
     /**
-     * Returns the name of the process that must execute the request: the owner of the recipient's lease (its exclusive right to write to
-     * the target). An operator's request for a shared copy goes to member 0, and needs all members to be running.
+     * Returns the name of the process that must execute the request: the owner of the recipient's lease. An operator's request for a shared
+     * copy goes to member 0, and needs all members to be running.
      */
     private String findRecipientProcess() throws RetryLaterException, InterruptedException {
         // The target has a slot assignment only if several members share the copy.

@@ -14,8 +14,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The progress and outcome of a cut-over (the final switch from source to target). The process that executes a {@link CutOverRequest}
- * stores this in the target for the requester. It is always written in full, so a failover of the target loses nothing for long. Immutable.
+ * The progress and outcome of a cut-over. The process that executes a {@link CutOverRequest} stores this in the target for the requester.
+ * It is always written in full, so a failover of the target loses nothing for long. Immutable.
  *
  * <p>The requester is usually the operator's command. If several processes share a copy, their leader also sends a request to each of the
  * others (followers), and reads their acknowledgements from this status.

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.copy.cutover;
 
 import dev.lockstep.sync.CutOver;
 
-/** One process's part in a cut-over (the switch from source to target that ends a copy), as its leader or as a follower. */
+/** One process's part in a cut-over, as its leader or as a follower. */
 public interface CutOverTask extends AutoCloseable {
 
     CutOver run() throws InterruptedException;

@@ -16,8 +16,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The follower's side of a cut-over (the final switch from source to target) in a copy shared by several processes (members). Confined to
- * one thread.
+ * The follower's side of a cut-over in a copy shared by several members. Confined to one thread.
  *
  * <p>It first runs an <em>early</em> comparison of its own slots while writes continue, and acknowledges sequence 0 to say that it is
  * ready. Then it follows the leader's {@link MemberInstruction}s: on COMPARE it catches up and compares the remaining keys, and on STOP it
@@ -197,7 +196,7 @@ final class MemberCutOver implements CutOverTask {
         CutOverDecision.afterEndOfCopy(
                 stopMode, comparison.describeBacklog(positions), null, comparison.hadCopyFailure());
         handOver.requireNothingLost(comparison.shardNumbers(positions));
-        // The leader will delete this member's lease (its lock in the target), which must not count as a failure.
+        // The leader will delete this member's lease, which must not count as a failure.
         copy.expectLeaseRemoval();
         leader.acknowledge(new MemberInstruction.Ack(instruction.sequence(), latestResult.get()));
         while (leader.latestInstruction().kind() != MemberInstruction.Kind.DONE) {

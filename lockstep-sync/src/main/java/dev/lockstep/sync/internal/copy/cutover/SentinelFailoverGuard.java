@@ -16,9 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
-/**
- * Aborts a cut-over (the final switch from source to target) if a Sentinel failover of the source is in progress. Confined to one thread.
- */
+/** Aborts a cut-over if a Sentinel failover of the source is in progress. Confined to one thread. */
 final class SentinelFailoverGuard implements AutoCloseable {
     /* Sentinels promote the replica first, and demote the former primary up to ten seconds later. Both accept writes meanwhile, but a
      * cut-over pauses or monitors only one. That node shows no sign of the failover, so the sentinels and the other nodes are queried. */

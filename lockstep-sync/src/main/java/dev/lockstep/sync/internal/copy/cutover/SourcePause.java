@@ -25,9 +25,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Pauses writes at all primaries of a source during a cut-over (the switch of the application to the target), so that the target can catch
- * up completely. Call {@code connect} and then {@code begin}. A background thread renews the pause until {@code close} ends it, or
- * {@code hold} extends it a last time. All methods must be called by one thread.
+ * Pauses writes at all primaries of a source during a cut-over, so that the target can catch up completely. Call {@code connect} and then
+ * {@code begin}. A background thread renews the pause until {@code close} ends it, or {@code hold} extends it a last time. All methods must
+ * be called by one thread.
  */
 final class SourcePause implements AutoCloseable {
     /* CLIENT PAUSE WRITE blocks writing clients, so every acknowledged write is at or below the offset read afterwards. The pause is short
@@ -129,7 +129,6 @@ final class SourcePause implements AutoCloseable {
 
     /**
      * @param usesClientPause false if the user has stopped the writes; it then only watches that the primaries stay the same
-     * @param nanoClock monotonic nanoseconds
      * @param progress receives a line for the user if a pause has to run out by itself
      */
     SourcePause(ServerAccess source, boolean usesClientPause, LongSupplier nanoClock, Consumer<String> progress) {

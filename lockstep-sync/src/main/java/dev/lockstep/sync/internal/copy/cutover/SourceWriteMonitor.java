@@ -23,8 +23,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Detects client writes to a source by sampling the INFO counters of all primaries on a background thread. A cut-over (the switch of the
- * application to the target) that does not pause writes uses it to check that the writers have stopped. Thread-safe.
+ * Detects client writes to a source by sampling the INFO counters of all primaries on a background thread. A cut-over that does not pause
+ * writes uses it to check that the writers have stopped. Thread-safe.
  */
 final class SourceWriteMonitor implements AutoCloseable {
     /* The counters are cumulative, so the sample after a failed one covers both. A primary that is new, or has a new replication ID, is

@@ -27,21 +27,15 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The last step of a cut-over (the switch of the application from source to target): turns the target into an independent deployment by
- * deleting the metadata keys that the copy has stored there. It leaves a cut-over <em>mark</em>, an entry that keeps a restarted copy
- * from overwriting the target. Confined to one thread at a time.
- *
- * <p>The metadata includes a progress <em>record</em> per source shard, a <em>checkpoint</em> (applied stream offset) per slot, and the
- * <em>lease</em>, which keeps other writers out. If several processes share the copy, it also includes the <em>assignment</em> of slots to
- * these processes.
+ * The last step of a cut-over: turns the target into an independent deployment by deleting the metadata keys that the copy has stored
+ * there. It leaves a cut-over mark, an entry that keeps a restarted copy from overwriting the target. Confined to one thread at a time.
  */
 public final class TargetHandOver implements AutoCloseable {
     /* The shards' progress records are deleted first, on the replicas too. Without them the other metadata is meaningless, and a restarted
      * copy begins with a full copy. In the opposite order, a crash in between would leave records without their per-slot checkpoints, and
      * the next process would apply commands twice.
      *
-     * The target may lose its data during or after the comparison. So the canaries (marker keys that vanish with the data) are checked
-     * before the records are deleted. */
+     * The target may lose its data during or after the comparison. So the canaries are checked before the records are deleted. */
 
     private static final Logger LOG = LoggerFactory.getLogger(TargetHandOver.class);
     private static final int MAX_ATTEMPTS = 3;

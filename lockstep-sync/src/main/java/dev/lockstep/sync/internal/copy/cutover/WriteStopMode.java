@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.copy.cutover;
 
-/** How a cut-over (the final switch from source to target) stops writes to the source. */
+/** How a cut-over stops writes to the source. */
 public enum WriteStopMode {
     /** The cut-over pauses them, by {@code CLIENT PAUSE}. */
     PAUSE,

@@ -13,8 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Prompts the operator to stop the application's writers, and waits until the source has had no writes for a long enough <em>quiet
- * period</em>. Meanwhile it reports which clients still write. Used by a cut-over (the switch of the application to the target) without
- * {@code CLIENT PAUSE}. Confined to one thread.
+ * period</em>. Meanwhile it reports which clients still write. Used by a cut-over without {@code CLIENT PAUSE}. Confined to one thread.
  */
 final class WriterStopWaiter {
 

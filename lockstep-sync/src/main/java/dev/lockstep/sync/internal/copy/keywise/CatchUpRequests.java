@@ -7,14 +7,13 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /**
- * Tracks callers that wait until a key-by-key copy has applied all earlier writes. Each request waits for a <em>round</em> (full scan), if
- * one is needed, and then for the queue of changed keys. Serves one worker until it reconnects, and is confined to its thread.
+ * Tracks callers that wait until a key-by-key copy has applied all earlier writes. Each request waits for a round, if one is needed, and
+ * then for the queue of changed keys. Serves one worker until it reconnects, and is confined to its thread.
  */
 final class CatchUpRequests {
 
-    /* The source reports changed keys through change feeds (client tracking or keyspace notifications). A request starts only after a
-     * barrier on those feeds and a read of the command statistics. By then each earlier change is queued, or a round is requested for it.
-     * The request then waits for three things in turn:
+    /* The source reports changed keys through change feeds. A request starts only after a barrier on those feeds and a read of the command
+     * statistics. By then each earlier change is queued, or a round is requested for it. The request then waits for three things in turn:
      * 1. The last requested round. After a gap (lost notifications), it starts over with the first round after the gap.
      * 2. One more round if the source was flushed meanwhile, since the target may keep a key that vanished before it was scanned. Later
      * flushes are ignored: they hide no earlier write, and could delay the request forever.

@@ -19,9 +19,8 @@ import java.util.Objects;
 import java.util.Set;
 
 /**
- * Finds the source keys that a key-by-key copy must read again. Change feeds (client tracking or keyspace notifications) add keys to the
- * dirty-key queue, and command statistics reveal changes that feeds omit. After a <em>gap</em>, in which notifications may have been lost,
- * it requests a <em>round</em>: a full scan of all keys. Serves one worker until it reconnects, and is confined to its thread.
+ * Finds the source keys that a key-by-key copy must read again. Change feeds add keys to the dirty-key queue, and command statistics reveal
+ * changes that feeds omit. After a gap it requests a round. Serves one worker until it reconnects, and is confined to its thread.
  */
 final class ChangeTracker implements AutoCloseable {
 

@@ -11,7 +11,7 @@ import java.util.Set;
 
 /**
  * A sample of {@code INFO commandstats}, which includes commands run by scripts. Comparing two samples reveals changes that the change feed
- * (client tracking or keyspace notifications) does not report. Immutable.
+ * does not report. Immutable.
  *
  * @param calls by command name, such as {@code xack} or {@code xgroup|create}; empty if the server has no statistics
  */

@@ -21,7 +21,7 @@ import java.util.function.BiPredicate;
 /**
  * Drains the queue of changed ("dirty") keys of a key-by-key copy, and copies them to the target. A large key is <em>deferred</em> until
  * the {@link DumpBudget}, which limits the load on the source, allows another read. A key that cannot be read right now is
- * <em>postponed</em> for a retry. Serves one session (from connecting until the next failure), and is confined to one thread.
+ * <em>postponed</em> for a retry. Serves one session, and is confined to one thread.
  */
 final class DirtyKeyCopier {
 

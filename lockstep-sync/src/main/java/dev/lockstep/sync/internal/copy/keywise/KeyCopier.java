@@ -27,8 +27,7 @@ import java.util.function.Predicate;
 
 /**
  * Copies batches of keys from source to target with DUMP and RESTORE, within the user's rate limit, and skips values that have not changed.
- * The keys come from a full scan, or are <em>dirty</em>: reported by a change feed (client tracking or keyspace notifications). Confined to
- * one thread.
+ * The keys come from a full scan, or are <em>dirty</em>: reported by a change feed. Confined to one thread.
  *
  * <p>Streams and HyperLogLogs can change without a notification, for example by XACK. So with each of them this class also reads a
  * <em>summary</em> (XINFO STREAM, or the HyperLogLog's header). Comparing summaries later reveals such changes without a DUMP.

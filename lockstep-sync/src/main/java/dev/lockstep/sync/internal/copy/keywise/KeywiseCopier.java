@@ -28,8 +28,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Copies a source that refuses PSYNC key by key, with DUMP and RESTORE. Changes are found through change feeds (client tracking or keyspace
- * notifications) and through <em>rounds</em>, which are full scans. After any failure it reconnects, which starts a new session.
+ * Copies a source that refuses PSYNC key by key, with DUMP and RESTORE. Changes are found through change feeds and through rounds. After
+ * any failure it reconnects, which starts a new session.
  */
 public final class KeywiseCopier extends CopyThread implements SourceCopier {
 

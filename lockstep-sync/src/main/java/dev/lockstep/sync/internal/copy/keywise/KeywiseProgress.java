@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Aggregates the progress of the workers of a key-by-key copy, and reports it per source shard. Workers find changes through notification
- * feeds or through rounds (full scans). Thread-safe.
+ * feeds or through rounds. Thread-safe.
  */
 final class KeywiseProgress {
 

@@ -21,7 +21,7 @@ import java.util.TreeMap;
 
 /**
  * Writes the state of a key-by-key copy to the target. It reuses the numbered {@link ShardRecord}s of a PSYNC copy, so that all releases
- * can read it. Serves one session (from connecting until the next failure).
+ * can read it. Serves one session.
  */
 final class KeywiseRecords {
 
@@ -29,11 +29,11 @@ final class KeywiseRecords {
      * full copy. The record holds the shard's replication ID, which is used to recognize the source after a restart and to detect cycles of
      * copies.
      *
-     * The copy itself has record 0, with the actual phase and the canaries (markers that reveal data loss). That record has no replication
-     * ID and no slots, so no release mistakes it for a shard's record. Nothing is resumed from it: each session starts with a full scan.
+     * The copy itself has record 0, with the actual phase and the canaries. That record has no replication ID and no slots, so no release
+     * mistakes it for a shard's record. Nothing is resumed from it: each session starts with a full scan.
      *
-     * If n processes (members) share the copy, member i uses the numbers i + 1, i + 1 + n, i + 1 + 2n and so on: the first for its copy
-     * record, and the rest for the shards that it reads. */
+     * If n members share the copy, member i uses the numbers i + 1, i + 1 + n, i + 1 + 2n and so on: the first for its copy record, and the
+     * rest for the shards that it reads. */
 
     private static final String NO_REPLICATION_ID = "0".repeat(39) + "k";
 

@@ -20,9 +20,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The main loop of one worker of a key-by-key copy, from connecting until the next failure. Confined to one thread.
  *
- * <p>It copies the <em>dirty keys</em> that change feeds (client tracking or keyspace notifications) report, and runs <em>rounds</em>: full
- * scans of source and target. A round is needed at the start and after a <em>gap</em>, a period in which notifications may have been lost.
- * Otherwise, slow rounds only <em>audit</em> the feeds, by checking that every change they find was reported.
+ * <p>It copies the dirty keys that change feeds report, and runs rounds. A round is needed at the start and after a gap. Otherwise, slow
+ * rounds only <em>audit</em> the feeds, by checking that every change they find was reported.
  *
  * <p>Repeated reads of large keys are deferred to protect the source. The exception is an <em>urgent</em> catch-up request, whose caller
  * has stopped the source's writes and is waiting for the target.

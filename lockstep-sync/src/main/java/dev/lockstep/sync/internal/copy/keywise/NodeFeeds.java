@@ -19,8 +19,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Two redundant change feeds (client tracking or keyspace notification connections) to one source primary, which add the changed keys to a
- * {@link DirtyKeyQueue}. While one is replaced, the other keeps reporting. Confined to one thread.
+ * Two redundant change feeds to one source primary, which add the changed keys to a {@link DirtyKeyQueue}. While one is replaced, the other
+ * keeps reporting. Confined to one thread.
  */
 final class NodeFeeds implements AutoCloseable {
 

@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.copy.keywise;
 
 /**
- * Schedules the <em>rounds</em> (full scans of all keys) of a key-by-key copy. A round is due periodically, on request, after a flush, and
- * after a <em>gap</em> in the source's change notifications. Rounds are numbered from 1. Confined to one thread.
+ * Schedules the rounds of a key-by-key copy. A round is due periodically, on request, after a flush, and after a gap in the source's change
+ * notifications. Rounds are numbered from 1. Confined to one thread.
  */
 final class RoundSchedule {
 

@@ -26,11 +26,10 @@ import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The workers of a key-by-key copy and their shared state, for one session (from connecting until the next failure). Each worker copies its
- * own slots. The first failure of any worker ends the session for all. Thread-safe.
+ * The workers of a key-by-key copy and their shared state, for one session. Each worker copies its own slots. The first failure of any
+ * worker ends the session for all. Thread-safe.
  *
- * <p>Each worker begins with a <em>round</em>, a full scan of its keys. The copy is <em>live</em> once all workers have finished that
- * round.
+ * <p>Each worker begins with a round. The copy is live once all workers have finished that round.
  */
 final class WorkerGroup {
     /* The first worker runs on the copy's own thread, and every other worker on a new thread. The copy's thread opens the connections of
@@ -133,10 +132,7 @@ final class WorkerGroup {
         }
     }
 
-    /**
-     * Rethrows the failure of another worker, and checks that the target has neither evicted keys nor lost its canaries (markers that
-     * reveal data loss).
-     */
+    /** Rethrows the failure of another worker, and checks that the target has neither evicted keys nor lost its canaries. */
     private void checkHealth(long nowNanos) throws RetryLaterException {
         Throwable cause = failure.get();
         if (cause instanceof RetryLaterException e) {

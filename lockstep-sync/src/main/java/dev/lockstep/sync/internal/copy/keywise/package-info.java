@@ -3,6 +3,8 @@
  * are found through change feeds (client tracking or keyspace notifications) and through <em>rounds</em>, which are full scans of both
  * sides.
  *
+ * <p>A <em>dirty key</em> is one that must be read again. A <em>gap</em> is a period in which notifications may have been lost.
+ *
  * <p>docs/reference/sync-limits.md states the guarantees.
  */
 @NullMarked

@@ -27,11 +27,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Starts a copy (a sync job): checks source and target, acquires the lease (an expiring key in the target that keeps other writers out),
- * and prepares the target. Confined to one thread.
+ * Starts a copy: checks source and target, acquires the lease, and prepares the target. Confined to one thread.
  *
- * <p>Several processes, called <em>members</em>, can share a copy. The first member to start prepares the target, and stores the
- * <em>assignment</em> there, which says which source slots each member copies.
+ * <p>The first member to start prepares the target, and stores the assignment there.
  */
 final class CopyStartup {
 

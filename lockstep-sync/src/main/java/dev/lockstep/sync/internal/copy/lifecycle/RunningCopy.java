@@ -60,8 +60,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The implementation behind {@code Sync}. It connects to source and target, acquires the lease that keeps other writers out, starts the
- * copier, and runs the cut-over that hands the target to the application. It may be one of several processes (members) that share a copy.
- * Thread-safe.
+ * copier, and runs the cut-over that hands the target to the application. It may be one of several members that share a copy. Thread-safe.
  */
 public final class RunningCopy implements ControlledCopy, AutoCloseable {
 
@@ -79,7 +78,7 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
     private final AbandonmentWatcher abandonmentWatcher;
 
     private final CopyParts parts;
-    /** Renews the lease, an expiring key in the target, in the background. */
+    /** Renews the lease in the background. */
     private final LeaseKeeper leaseKeeper;
 
     private final CopyEvents events;
@@ -105,10 +104,6 @@ public final class RunningCopy implements ControlledCopy, AutoCloseable {
     private volatile long lastInSyncNanos;
     private volatile @Nullable CutOverRequestReceiver requestReceiver;
 
-    /**
-     * @param nanoClock monotonic nanoseconds
-     * @param wallClockMillis milliseconds since 1970
-     */
     public static RunningCopy start(
             Deployment source,
             Deployment target,

@@ -23,8 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Divides a copy's slots among several processes (members), or returns them to a single process. The shards' progress records in the target
- * are kept if they remain valid. The caller holds the lease of the whole copy. Confined to one thread.
+ * Divides a copy's slots among several members, or returns them to a single process. The shards' progress records in the target are kept if
+ * they remain valid. The caller holds the lease of the whole copy. Confined to one thread.
  */
 final class SlotAssigner {
     /* A member's record of a shard says nothing about the slots that other members copy from that shard. So records can be reused only if

@@ -29,9 +29,8 @@ import org.slf4j.LoggerFactory;
  * and applies the {@code --existing} policy. It refuses a target with a cut-over mark, which says that the application now owns the data.
  * Confined to one thread.
  *
- * <p>The caller holds the <em>lease</em>: the exclusive right to write this copy's keys. Several copies can share a target if each is
- * <em>named</em> ({@code --copy-name}); the target's <em>registry</em> lists them. The <em>selection</em> is the set of databases and key
- * patterns to copy.
+ * <p>The caller holds the lease. Several copies can share a target if each is <em>named</em> ({@code --copy-name}); the target's
+ * <em>registry</em> lists them. The <em>selection</em> is the set of databases and key patterns to copy.
  */
 final class TargetPreparation {
     /* A copy counts as new until the target has a record of it. So if a process is killed while it flushes the target, the next one

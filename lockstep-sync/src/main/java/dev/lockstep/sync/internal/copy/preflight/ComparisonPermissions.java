@@ -14,10 +14,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
 
-/**
- * Checks that the source or the target permits the commands with which both are compared before a cut-over (the switch of the application
- * to the target).
- */
+/** Checks that the source or the target permits the commands with which both are compared before a cut-over. */
 final class ComparisonPermissions {
 
     private static final String GRANT_ADVICE =

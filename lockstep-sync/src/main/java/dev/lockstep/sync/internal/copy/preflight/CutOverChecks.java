@@ -23,10 +23,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Finds permanent causes for which a cut-over would fail. A cut-over ends a copy: it pauses the source's writes (or the user stops them),
- * and compares both sides. The checks pause no client, and change nothing. Thread-safe.
- */
+/** Finds permanent causes for which a cut-over would fail. The checks pause no client, and change nothing. Thread-safe. */
 public final class CutOverChecks {
 
     /**

@@ -39,8 +39,8 @@ import java.util.function.LongSupplier;
  * The dry run of a copy: runs the checks of a normal start, plus those that would delay a start too much, and reports all findings. It
  * changes nothing. Confined to one thread.
  *
- * <p>A copy works either by PSYNC or "keywise" (key by key, with DUMP and RESTORE). It stores its progress records and its lease, the lock
- * that excludes other processes, in metadata keys in the target. Copies that share a target have names; a sole copy is unnamed.
+ * <p>A copy works either by PSYNC or "keywise" (key by key, with DUMP and RESTORE). It stores its progress records and its lease in
+ * metadata keys in the target. Copies that share a target have names; a sole copy is unnamed.
  */
 public final class DryRun {
 
@@ -158,8 +158,7 @@ public final class DryRun {
             sources.forEach(server -> SourceChecks.checkSnapshot(server).ifPresent(findings::add));
         }
         findings.addAll(memberConflicts);
-        // A cut-over ends a copy and hands the target to the application. It leaves a mark there, which blocks a
-        // restarted copy.
+        // A cut-over leaves a mark in the target, which blocks a restarted copy.
         List<Finding> conflicts = new ArrayList<>(startChecks.checkCutOverMarks(time -> {}));
         conflicts.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
         findings.addAll(conflicts);
@@ -185,7 +184,7 @@ public final class DryRun {
         return findings;
     }
 
-    /** Finds running members (processes that each copy some slots) whose options or source differ from this copy's. */
+    /** Finds running members whose options or source differ from this copy's. */
     private List<Finding> memberConflicts(ServerConnection records, boolean isSameSource)
             throws RetryLaterException, InterruptedException {
         try {

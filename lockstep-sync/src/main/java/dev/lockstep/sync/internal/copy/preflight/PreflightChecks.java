@@ -24,8 +24,7 @@ import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /**
- * Evaluates the INFO, settings and permissions collected from a source and a target before a copy (a sync job) starts. It contacts no
- * server.
+ * Evaluates the INFO, settings and permissions collected from a source and a target before a copy starts. It contacts no server.
  *
  * <p>Each check adds findings for the user: OK, a warning, "unchecked" (the facts do not suffice to decide), or a failure, which prevents
  * the copy. A copy works either by PSYNC or "keywise" (key by key, with DUMP and RESTORE).
@@ -402,10 +401,7 @@ final class PreflightChecks {
         return 0;
     }
 
-    /**
-     * Checks what the target already holds: another process's lease (the lock on the target), the state of an earlier run of this copy, or
-     * user keys.
-     */
+    /** Checks what the target already holds: another process's lease, the state of an earlier run of this copy, or user keys. */
     private void checkTargetState() {
         if (facts.leaseHolder() != null) {
             fail("Another process is copying to this target: " + facts.leaseHolder(), "Stop that process first");

@@ -45,12 +45,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs the checks before every start of a copy (a sync job from a source to a target). They change nothing. A blocking finding is thrown as
- * a {@code SyncException}, and a warning is logged. Confined to one thread.
+ * Runs the checks before every start of a copy. They change nothing. A blocking finding is thrown as a {@code SyncException}, and a warning
+ * is logged. Confined to one thread.
  *
  * <p>The package-private methods are shared with {@code DryRun}, which reports the findings instead. The copy's method (the {@code --way}
- * option) is either PSYNC or "keywise" (key by key, with DUMP and RESTORE). A cut-over ends a copy, and hands the target to the
- * application.
+ * option) is either PSYNC or "keywise" (key by key, with DUMP and RESTORE).
  */
 public final class PreflightRun {
     /* A check that could not be run has not passed, so it is retried. The source is retried after any failure but an authentication error,
@@ -154,7 +153,7 @@ public final class PreflightRun {
         });
     }
 
-    /** Checks what this copy method needs, and what the cut-over (the final switch to the target) needs if one is planned. */
+    /** Checks what this copy method needs, and what the cut-over needs if one is planned. */
     List<Finding> checkMethodAndCutOver(CopyMethod method, List<ServerFacts> primaries)
             throws RetryLaterException, InterruptedException {
         List<Finding> findings = new ArrayList<>();

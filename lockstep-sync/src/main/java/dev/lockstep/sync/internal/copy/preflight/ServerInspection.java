@@ -28,10 +28,7 @@ final class ServerInspection {
         this.server = server;
     }
 
-    /**
-     * @param needed the commands that a copy sends to this server
-     * @param wallClockMillis milliseconds since 1970
-     */
+    /** @param needed the commands that a copy sends to this server */
     ServerFacts facts(List<RespCommand> needed, LongSupplier wallClockMillis, String... settings)
             throws RetryLaterException, InterruptedException {
         ServerFacts basic = Readiness.readFacts(server, settings);

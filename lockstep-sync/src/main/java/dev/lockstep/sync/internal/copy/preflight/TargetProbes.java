@@ -31,7 +31,7 @@ final class TargetProbes {
 
     private TargetProbes() {}
 
-    /** Checks that every slot of the target has an owner, because a copy stores a checkpoint (its stream offset) in each slot. */
+    /** Checks that every slot of the target has an owner, because a copy stores a checkpoint in each slot. */
     static List<Finding> checkAllSlotsServed(ServerAccess target) {
         List<SlotRange> unserved = target.isSharded() ? target.topology().uncovered() : List.of();
         return unserved.isEmpty()

@@ -15,8 +15,8 @@ import java.util.function.IntFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Queues the units (single commands or whole transactions) of one source shard's replication stream until the target has committed them, in
- * one ordered queue per target slot. Confined to one thread.
+ * Queues the units of one source shard's replication stream until the target has committed them, in one ordered queue per target slot.
+ * Confined to one thread.
  *
  * <p>A target that is not sharded has one queue, that of slot 0.
  *

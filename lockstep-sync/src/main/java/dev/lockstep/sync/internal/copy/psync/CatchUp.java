@@ -33,9 +33,9 @@ import org.slf4j.LoggerFactory;
 /**
  * Brings the copy of one source shard from lagging to live, by running the steps that {@link LiveDecision} chooses. Confined to one thread.
  *
- * <p>While a copy lags (stage DELAYING), it adds a long <em>grace</em> period to expiry times, so that the target does not expire keys that
- * the source has renewed. Once it has caught up, this class restores the true times, page by page (RESTORING). Keys that may have expired
- * too early become <em>suspect</em>, and are copied again (REPAIRING). The copy is then LIVE until it lags again.
+ * <p>While a copy lags (stage DELAYING), it adds a long grace period to expiry times, so that the target does not expire keys that the
+ * source has renewed. Once it has caught up, this class restores the true times, page by page (RESTORING). Keys that may have expired too
+ * early become suspect, and are copied again (REPAIRING). The copy is then LIVE until it lags again.
  *
  * <p>The stage exists only in memory. The target stores a coarser phase: CATCH_UP after a full copy, BEHIND if some keys may have grace, or
  * LIVE.
@@ -133,7 +133,7 @@ final class CatchUp implements StreamApplier.Inspector {
         behindSinceNanos = clocks.nowNanos();
     }
 
-    /** Called with each batch of units (commands or transactions) before it is applied to the target. */
+    /** Called with each batch of units before it is applied to the target. */
     @Override
     public void inspect(List<ReplicationUnit> units) throws RetryLaterException, InterruptedException {
         expiringKeys.addFromStream(units);

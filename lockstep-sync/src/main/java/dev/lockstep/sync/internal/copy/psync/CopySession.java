@@ -25,8 +25,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * The connections and collaborators of one attempt to copy a source shard: from connecting to the target until the next failure.
  *
- * <p>The shard's data is buffered on disk, in the spool. A generation is one snapshot there, with the stream that follows it.
- *
  * @param shardNumber the number of the source shard
  * @param source receives the shard's replication data into the spool
  * @param reader reads single keys of the source
@@ -131,7 +129,7 @@ record CopySession(
 
     /**
      * Checks that the connections and the source still work, that this process still owns the target, and that the target has neither
-     * evicted keys nor lost its canaries (markers that reveal data loss).
+     * evicted keys nor lost its canaries.
      *
      * @param generation the generation being copied; null if that is not known yet
      */

@@ -23,10 +23,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Copies suspect keys (keys that may differ in the target) from the source again, while the replication stream continues. Confined to one
- * thread.
- */
+/** Copies suspect keys from the source again, while the replication stream continues. Confined to one thread. */
 final class KeyRepair implements KeyChangeNotifier.Listener {
     /* A key is read at the source, together with the replication offset of that read. The stream is applied up to that offset and held
      * (paused) there. At that point the value that was read is correct, and overwrites the target's. Keys that were computed from the key

@@ -44,7 +44,7 @@ final class KeyTranslator {
     }
 
     /**
-     * Rewrites units (commands or transactions) to the target's databases and key names.
+     * Rewrites units to the target's databases and key names.
      *
      * @throws OperatorNeededException if two keys would become one
      * @throws DivergenceException if a new full copy is needed

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.copy.psync;
 
 /**
- * Decides when the copy of a shard is live (has caught up with the source), and what it does next to become so. Pure functions.
+ * Decides when the copy of a shard is live, and what it does next to become so. Pure functions.
  *
  * <p>A lagging copy adds a long grace period to expiry times, so that the target does not expire keys that the source has renewed. Keys
  * that may differ nevertheless are suspect, and are repaired by copying them again. The transitions are:

@@ -33,8 +33,8 @@ import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Copies all shards of a source by PSYNC. Each shard has its own thread and its own spool (an on-disk buffer of its replication data). If
- * several processes (members) share the copy, this one takes only its assigned slots. Thread-safe.
+ * Copies all shards of a source by PSYNC. Each shard has its own thread and its own spool. If several members share the copy, this one
+ * takes only its assigned slots. Thread-safe.
  */
 public final class PsyncCopier implements SourceCopier {
 

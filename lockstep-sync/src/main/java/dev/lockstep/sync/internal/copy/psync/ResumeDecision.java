@@ -4,8 +4,8 @@ import dev.lockstep.sync.internal.transfer.state.ShardRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides how the copy of a source shard resumes, from the progress recorded in the target and the content of the spool (the on-disk buffer
- * of replication data). The first matching rule applies.
+ * Decides how the copy of a source shard resumes, from the progress recorded in the target and the content of the spool. The first matching
+ * rule applies.
  *
  * <ol>
  *   <li>The target is applying the stream, and the spool has it from that offset: continue.

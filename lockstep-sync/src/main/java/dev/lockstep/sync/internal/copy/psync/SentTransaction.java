@@ -16,8 +16,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Encodes one MULTI/EXEC transaction for a target slot, with the replicated commands and the slot's checkpoint (its stream offset), and
- * interprets the replies.
+ * Encodes one MULTI/EXEC transaction for a target slot, with the replicated commands and the slot's checkpoint, and interprets the replies.
  *
  * <p>One thread writes it. It then receives the replies on the connection's event loop.
  */

@@ -38,8 +38,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Copies one source shard on its own thread until it is stopped: first a snapshot if needed (the full copy), then the replication stream.
- * The data comes from the spool, an on-disk buffer. A session runs until a failure, and the next session resumes from the shard's progress
- * record in the target. That record has one of these phases:
+ * The data comes from the spool. A session runs until a failure, and the next session resumes from the shard's progress record in the
+ * target. That record has one of these phases:
  *
  * <ul>
  *   <li>COPY: the snapshot is being copied, and the target's keys that it lacks are removed. A copy returns here if the source or the spool
@@ -336,8 +336,8 @@ final class ShardCopy extends CopyThread {
     }
 
     /**
-     * Checks that the target has lost no data, chooses the generation (a snapshot and its stream in the spool) to resume from, runs the
-     * full copy if one is needed, and then follows the stream.
+     * Checks that the target has lost no data, chooses the generation to resume from, runs the full copy if one is needed, and then follows
+     * the stream.
      */
     private void resume(CopySession session, @Nullable ShardRecord latest, SourceNodes nodes)
             throws RetryLaterException, InterruptedException, IOException {
@@ -367,8 +367,7 @@ final class ShardCopy extends CopyThread {
         // From here until the stream is followed, a stop may interrupt the thread, because the next session can resume
         // at any point.
         allowInterrupt();
-        // A checkpoint is the stream offset that one target slot has applied. The receiver gets the highest, or -1 if
-        // there is none.
+        // The receiver gets the highest, or -1 if there is none.
         Map<Integer, Long> checkpoints = stored == null ? Map.of() : store.readCheckpoints(stored);
         ShardReceiver.Resumed resumed = receiver.resume(
                 stored,

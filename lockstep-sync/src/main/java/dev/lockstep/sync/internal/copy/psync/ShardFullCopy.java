@@ -159,7 +159,7 @@ final class ShardFullCopy implements AutoCloseable {
             preexistingRequest.close();
         }
         // Remove the target's function libraries that no shard has, unless others may have loaded them: another
-        // application, another copy, or another process (member) of this copy.
+        // application, another copy, or another member of this copy.
         if (!parts.selection().sharesTarget() && parts.options().member.isOnly()) {
             parts.libraries()
                     .onSnapshotCopied(

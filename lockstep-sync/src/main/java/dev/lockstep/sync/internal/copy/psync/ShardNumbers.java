@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The numbering of a source's shards, and the slots of each. A copy stores one numbered progress record per shard in the target. After a
  * restart, it must find which current shard each record belongs to, although failovers and slot migrations may have happened meanwhile. If
- * several processes (members) share a copy, each uses its own subset of the numbers.
+ * several members share a copy, each uses its own subset of the numbers.
  *
  * @param shards the shards that have slots, or have had some, by their numbers
  * @param slots the slots whose writes each shard's replication stream carries

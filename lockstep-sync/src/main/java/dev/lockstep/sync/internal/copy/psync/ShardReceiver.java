@@ -24,8 +24,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Owns one source shard's replication connection and its spool, the on-disk buffer that the connection fills. A generation is one snapshot
- * in the spool, with the stream that follows it. Serves one {@link ShardCopy}. Thread-safe.
+ * Owns one source shard's replication connection and its spool. Serves one {@link ShardCopy}. Thread-safe.
  */
 final class ShardReceiver implements SourceListener, AutoCloseable {
 

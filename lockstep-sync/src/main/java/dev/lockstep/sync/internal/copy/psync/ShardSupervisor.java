@@ -27,7 +27,7 @@ import org.slf4j.LoggerFactory;
  * that order, this class deletes their progress records in the target, waits until no slot moves, and restarts all of them from new
  * snapshots.
  *
- * <p>If several processes (members) share the copy, it considers only this member's slots.
+ * <p>If several members share the copy, it considers only this member's slots.
  */
 final class ShardSupervisor {
 

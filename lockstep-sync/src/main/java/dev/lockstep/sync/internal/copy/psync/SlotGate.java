@@ -18,12 +18,10 @@ import java.util.function.Supplier;
 /**
  * Keeps the writes to a migrating slot in order while a Redis Cluster is copied. Each source shard's replication stream is applied by its
  * own thread. When a key moves from shard A to shard B, A's stream deletes it and B's stream restores it. If B's thread ran ahead, A's
- * deletion would remove the key from the target. So B's gate blocks B's units (commands or transactions) on that slot until A's earlier
- * commands have been applied. Confined to one thread.
+ * deletion would remove the key from the target. So B's gate blocks B's units on that slot until A's earlier commands have been applied.
+ * Confined to one thread.
  *
- * <p>A slot's <em>owner</em> is the shard that serves it in the cluster right now. Its <em>holder</em> is the shard from whose stream the
- * copy currently takes the slot's writes. The holder lags behind the owner: B becomes the holder only when the migration is complete and
- * A's commands have been applied.
+ * <p>The holder lags behind the owner: B becomes the holder only when the migration is complete and A's commands have been applied.
  */
 final class SlotGate {
 

@@ -43,8 +43,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     private final SourceNodes nodes;
     private final SuspectKeys suspectKeys;
     private final BooleanSupplier isStopped;
-    // Null until set: the generation (the buffered snapshot and stream) once the copy has resumed, and the others once
-    // it applies the stream.
+    // Null until set: the generation once the copy has resumed, and the others once it applies the stream.
     private @Nullable Generation generation;
     private @Nullable StreamApplier applier;
     private @Nullable ApplyPlanner planner;
@@ -251,7 +250,7 @@ final class SlotMigrationCoordinator implements SlotTakeover.TakeoverCallbacks {
     void publishProgress() throws RetryLaterException, InterruptedException {
         if (applier != null) {
             applier.awaitSuspectKeysStored(); // a shard that takes slots over reads them
-            // The last argument: unless the copy is live (caught up), its expiry times may have grace.
+            // The last argument: unless the copy is live, its expiry times may have grace.
             coverage.setAppliedOffset(
                     session.shardNumber(), withFinalMarker(applier.appliedOffset()), !recordWriter.isLive());
         }

@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
 
-/** Divides the slots of a source among the members (processes) of a copy so that each shard has one reader. Pure functions. */
+/** Divides the slots of a source among the members of a copy so that each shard has one reader. Pure functions. */
 public final class SlotPartitioner {
 
     private SlotPartitioner() {}

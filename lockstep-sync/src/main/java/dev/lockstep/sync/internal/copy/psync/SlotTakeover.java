@@ -26,8 +26,7 @@ import org.slf4j.LoggerFactory;
  * own thread (the shard's copy). The old shard's commands on a slot must be applied first, or an old deletion could remove a new value.
  * Confined to one thread.
  *
- * <p>A slot's <em>owner</em> serves it in the cluster right now. Its <em>holder</em> is the shard whose stream <em>covers</em> it, that is,
- * from whose stream its writes are currently taken. A takeover has three steps:
+ * <p>A takeover has three steps:
  *
  * <ol>
  *   <li>Read the <em>views</em>: the slots that this shard's and the holders' primaries report, and the holders' offsets.
@@ -86,7 +85,7 @@ final class SlotTakeover {
     private final TakeoverCallbacks callbacks;
     private final DrainOrder drainOrder;
 
-    /** The slots on which every unit (command or transaction) up to {@code admittedOffset} may be applied. */
+    /** The slots on which every unit up to {@code admittedOffset} may be applied. */
     private BitSet admittedSlots = new BitSet();
 
     private long admittedOffset = -1;

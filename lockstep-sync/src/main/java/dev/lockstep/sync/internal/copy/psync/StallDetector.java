@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.copy.psync.LiveDecision.Stage;
 import dev.lockstep.topology.Message;
 import java.util.concurrent.TimeUnit;
 
-/** Explains to the user why the copy of a shard does not become live (catch up with its source). Confined to one thread. */
+/** Explains to the user why the copy of a shard does not become live. Confined to one thread. */
 final class StallDetector {
     /* Before it is LIVE, a copy works off the stream's backlog (stage DELAYING), resets the expiry times that it extended meanwhile
      * (RESTORING), and copies keys that may differ again (REPAIRING).

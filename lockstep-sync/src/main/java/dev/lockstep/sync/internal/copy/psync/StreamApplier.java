@@ -37,14 +37,13 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies a source shard's replication stream to the target, unit by unit. A unit is one command or one transaction. Confined to one
- * thread.
+ * Applies a source shard's replication stream to the target, unit by unit. Confined to one thread.
  *
  * <p>The target may be sharded differently, and a command such as INCR must not run twice after a reconnect. So each target slot gets its
- * commands in transactions that also store its checkpoint: the stream offset that the slot has applied. After a reconnect (a new session),
- * the stream is read again from an offset that all slots have passed, and each slot skips the units up to its checkpoint.
+ * commands in transactions that also store its checkpoint. After a reconnect (a new session), the stream is read again from an offset that
+ * all slots have passed, and each slot skips the units up to its checkpoint.
  *
- * <p>A key that may differ in the target is called suspect. This class only marks such keys; they are copied again later.
+ * <p>This class only marks suspect keys; they are copied again later.
  */
 final class StreamApplier {
     /* Each batch of units is read, mapped to the target's key names, and added to the queues of its target slots, from which it is sent.

@@ -29,8 +29,8 @@ import org.jspecify.annotations.Nullable;
  * <p>Each iteration applies a part of the replication stream, measures the lag, and stores the offset from which a restart can resume.
  *
  * <p>While the copy lags, the target could expire a key that the source has renewed. So {@code CatchUp} extends expiry times during a lag,
- * and restores them afterwards. Keys that may still differ are called suspect, and are repaired (copied again). After that the copy is
- * live. The current step of this sequence is the stage; the phase is a coarser form of it that is stored in the target.
+ * and restores them afterwards. Suspect keys are then repaired. After that the copy is live. The current step of this sequence is the
+ * stage; the phase is a coarser form of it that is stored in the target.
  */
 final class StreamFollower {
 
@@ -116,7 +116,7 @@ final class StreamFollower {
                 record.offset(),
                 session.primaries().roundTripTime().scaleBatchSize(MAX_TRANSACTION_COMMANDS),
                 session.primaries()::nodeOf);
-        // A checkpoint is the offset that one target slot has applied. The queue skips that slot's earlier commands.
+        // The queue skips that slot's earlier commands.
         session.store().readCheckpoints(record).forEach(queue::restoreCheckpoint);
         suspectKeys.setAppliedOffset(record.offset());
         // In phase CATCH_UP, right after a full copy, all expiry times are still extended, so no key can have expired

@@ -20,8 +20,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * Persists one source shard's suspect keys (keys that may differ in the target and must be copied again) in a set in the target. Confined
- * to one thread.
+ * Persists one source shard's suspect keys in a set in the target. Confined to one thread.
  *
  * <p>Each member of the set is the shard number, the database and the key, separated by spaces.
  */

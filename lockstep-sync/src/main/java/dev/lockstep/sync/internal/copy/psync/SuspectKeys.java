@@ -29,8 +29,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Tracks one source shard's suspect keys: keys that may differ in the target, and must be copied again (repaired). Confined to one thread,
- * except {@code reportMismatch}.
+ * Tracks one source shard's suspect keys. Confined to one thread, except {@code reportMismatch}.
  *
  * <p>For example, the source renews a key's TTL, but the target has expired the key by its own clock when the PEXPIREAT arrives. The reply
  * 0 reveals this, and the key becomes suspect. Repairing only such keys avoids a new full copy.
@@ -41,8 +40,7 @@ final class SuspectKeys {
      * stream reaches the offset of that read.
      *
      * The keys are stored in the target before the resume offset passes them. After a reconnect, a part of the stream is read again. A unit
-     * (a command or transaction) that the target has already applied is then called replayed. It is not sent again, but makes keys suspect
-     * as it did the first time. */
+     * that the target has already applied is then called replayed. It is not sent again, but makes keys suspect as it did the first time. */
 
     /** With more keys a full copy is cheaper, and needs less memory. */
     static final int MAX_KEYS = 200_000;

@@ -26,9 +26,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * Sends one source shard's queued commands to the target nodes, and processes the replies. Confined to one thread.
  *
- * <p>Each MULTI/EXEC transaction holds commands for one target slot. It also writes the slot's checkpoint (the replication offset reached),
- * so that no command is applied twice after a reconnect. An unexpected reply makes a command's keys suspect, which means that they will be
- * copied again.
+ * <p>Each MULTI/EXEC transaction holds commands for one target slot. It also writes the slot's checkpoint, so that no command is applied
+ * twice after a reconnect. An unexpected reply makes a command's keys suspect, which means that they will be copied again.
  */
 final class TransactionSender {
     /* Each node gets the queued commands of its slots in one batch, and the next batch when all are answered. So a slower node gets

@@ -14,10 +14,7 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Reads batches of units (commands or whole transactions) from a replication stream, up to an offset that the caller may set. Confined to
- * one thread.
- */
+/** Reads batches of units from a replication stream, up to an offset that the caller may set. Confined to one thread. */
 final class UnitBatchReader {
 
     private static final int BATCH_UNITS = 1_000;

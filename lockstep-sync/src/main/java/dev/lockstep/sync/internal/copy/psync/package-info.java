@@ -5,6 +5,9 @@
  * {@link dev.lockstep.sync.internal.copy.psync.SlotCoverage} orders the shards' streams while slots move.
  *
  * <p>A <em>suspect key</em> may differ in the target. A <em>repair</em> copies it from the source again.
+ *
+ * <p>A slot's <em>owner</em> is the shard that serves it in the cluster right now. Its <em>holder</em> is the shard whose stream
+ * <em>covers</em> it, that is, from whose stream the copy takes its writes.
  */
 @NullMarked
 package dev.lockstep.sync.internal.copy.psync;

@@ -38,13 +38,13 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Turns each unit (command or transaction) of a replication stream into an {@code ApplyPlan}: the steps that reproduce the unit at a
- * target, which may differ from the source in version and sharding. The planner drops the keys that the user has not selected, adapts
- * commands to the target's version, and groups them by slot. For a cluster, {@code MSET a 1 b 2} thus becomes one MSET per slot. Each
- * planned command has an expected reply; any other reply shows that the target's data differs. Confined to one thread.
+ * Turns each unit of a replication stream into an {@code ApplyPlan}: the steps that reproduce the unit at a target, which may differ from
+ * the source in version and sharding. The planner drops the keys that the user has not selected, adapts commands to the target's version,
+ * and groups them by slot. For a cluster, {@code MSET a 1 b 2} thus becomes one MSET per slot. Each planned command has an expected reply;
+ * any other reply shows that the target's data differs. Confined to one thread.
  *
- * <p>A <em>copy</em> is one sync job. It stores its state in <em>metadata keys</em> in database 0 of its target. If the source is itself
- * the target of another (<em>upstream</em>) copy, that copy's metadata keys appear in the stream. They are not copied.
+ * <p>If the source is itself the target of another (<em>upstream</em>) copy, that copy's metadata keys appear in the stream. They are not
+ * copied.
  */
 public final class ApplyPlanner {
 
@@ -85,10 +85,7 @@ public final class ApplyPlanner {
     private LegacyXclaim legacyXclaim = LegacyXclaim.NEITHER;
     private Supplier<List<String>> extraMetadataKeys = List::of;
 
-    /**
-     * @param wallClockMillis milliseconds since 1970
-     * @param arrivals gives the part of the stream at an offset, with its time
-     */
+    /** @param arrivals gives the part of the stream at an offset, with its time */
     public ApplyPlanner(
             CommandAdapter adapter,
             KeySelection selection,

@@ -32,7 +32,7 @@ import java.util.function.Supplier;
 /** Applies replicated commands that span several slots of the target, such as a RENAME into another slot. Confined to one thread. */
 public final class CrossSlotApplier {
     /* A transaction covers only one slot, so the command (one step of an ApplyPlan) is split into parts, one per slot written. Each part
-     * commits together with its slot's checkpoint, which is the stream position that the slot has reached.
+     * commits together with its slot's checkpoint.
      *
      * When the command is applied, its slots have received all earlier commands and no later ones. Its inputs can therefore be read from
      * the target itself. The destination is written before the origin is removed, so a crash between the parts loses nothing: the

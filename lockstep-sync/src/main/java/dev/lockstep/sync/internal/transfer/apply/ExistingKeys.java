@@ -181,8 +181,8 @@ public final class ExistingKeys {
     }
 
     /**
-     * Runs FLUSHALL on each primary. The same transaction recreates the keys that entitle this process to write: its lease (lock key) and
-     * its fencing keys. Falls back to scanning and deleting if FLUSHALL is refused.
+     * Runs FLUSHALL on each primary. The same transaction recreates the keys that entitle this process to write: its lease and its fencing
+     * keys. Falls back to scanning and deleting if FLUSHALL is refused.
      */
     private void flush() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {

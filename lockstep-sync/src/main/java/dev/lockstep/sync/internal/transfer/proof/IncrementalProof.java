@@ -8,8 +8,8 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Verifies that the target equals the source for a cut-over (the switch of the application to the target). It does most of its work while
- * writes continue, so that they are paused only for the last changed keys.
+ * Verifies that the target equals the source for a cut-over. It does most of its work while writes continue, so that they are paused only
+ * for the last changed keys.
  */
 public interface IncrementalProof {
 
@@ -33,7 +33,6 @@ public interface IncrementalProof {
      * Compares every key, once the writes have ended.
      *
      * @param progressLines receives a line for the user every few seconds
-     * @param nanoClock monotonic nanoseconds
      * @return whether both sides are equal
      */
     boolean verifyAll(Consumer<String> progressLines, LongSupplier nanoClock) throws InterruptedException;

@@ -17,10 +17,7 @@ public final class RateLimiter {
     private long nextFreeNanos;
     private boolean started;
 
-    /**
-     * @param perSecond 0 for no limit
-     * @param nanoClock monotonic nanoseconds
-     */
+    /** @param perSecond 0 for no limit */
     public RateLimiter(long perSecond, LongSupplier nanoClock) {
         this.perSecond = perSecond;
         this.nanoClock = nanoClock;

@@ -29,7 +29,6 @@ final class ReadPacer {
     private long nextTickNanos;
     private long readsSinceTick;
 
-    /** @param nanoClock monotonic nanoseconds */
     ReadPacer(LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
         this.nextTickNanos = nanoClock.getAsLong();

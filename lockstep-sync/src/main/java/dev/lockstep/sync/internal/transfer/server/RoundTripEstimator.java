@@ -20,7 +20,6 @@ final class RoundTripEstimator {
     private long sentAtNanos;
     private volatile RoundTripTime estimate = RoundTripTime.ZERO;
 
-    /** @param nanoClock monotonic nanoseconds */
     RoundTripEstimator(LongSupplier nanoClock) {
         this.nanoClock = nanoClock;
         Arrays.fill(samplesMillis, MAX_MILLIS);

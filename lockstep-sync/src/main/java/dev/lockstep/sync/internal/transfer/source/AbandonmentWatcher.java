@@ -86,10 +86,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
                 new SourceNodes(source, ServerAccess.PROBE_CLIENT_NAME, TIMEOUT), nanoClock.getAsLong());
     }
 
-    /**
-     * @param commandName what the messages tell the operator to restart
-     * @param nanoClock monotonic nanoseconds
-     */
+    /** @param commandName what the messages tell the operator to restart */
     public static AbandonmentWatcher start(ServerAccess source, String commandName, LongSupplier nanoClock) {
         AbandonmentWatcher watcher = new AbandonmentWatcher(source, commandName, nanoClock);
         if (watcher.isStandalone()) {

@@ -29,8 +29,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One replication connection to one source node. It writes what it receives to the spool (an on-disk buffer), in which a generation is one
- * snapshot with the stream after it. It ignores all events after its end.
+ * One replication connection to one source node. It writes what it receives to the spool. It ignores all events after its end.
  *
  * <p>The steps are: PING, INFO, REPLCONF, a check that the node still follows its shard's primary, PSYNC, the snapshot (unless the stream
  * resumes), and the stream. A periodic tick sends REPLCONF ACK, and detects a dead or detached node.

@@ -23,8 +23,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Receives one source shard: connects as a replica to one of its nodes at a time, and writes all that the node sends to a {@link Spool}, an
- * on-disk buffer. It reconnects with exponential backoff.
+ * Receives one source shard: connects as a replica to one of its nodes at a time, and writes all that the node sends to a {@link Spool}. It
+ * reconnects with exponential backoff.
  *
  * <p>Everything runs on one event loop, which must not be shared with slow work.
  */

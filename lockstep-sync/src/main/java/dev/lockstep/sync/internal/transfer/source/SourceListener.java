@@ -5,10 +5,7 @@ import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Receives the events of a shard's replication connection on its event loop, which must not be blocked. The data goes to the spool, an
- * on-disk buffer, in which a {@link Generation} is one snapshot with the stream after it.
- */
+/** Receives the events of a shard's replication connection on its event loop, which must not be blocked. The data goes to the spool. */
 public interface SourceListener {
 
     /**

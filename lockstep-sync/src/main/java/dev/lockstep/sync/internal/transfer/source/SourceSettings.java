@@ -14,7 +14,6 @@ import java.util.function.LongSupplier;
  *     {@code repl-ping-replica-period}, 10 s unless changed.
  * @param initialBackoff the wait before the first reconnect; it doubles with each further failure
  * @param maxBackoff the longest wait before a reconnect
- * @param wallClockMillis milliseconds since 1970
  * @param psyncName the name under which the servers offer PSYNC
  */
 public record SourceSettings(

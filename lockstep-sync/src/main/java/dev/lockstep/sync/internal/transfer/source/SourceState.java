@@ -25,10 +25,10 @@ public sealed interface SourceState {
     /** A snapshot is being prepared or received. */
     record Copying() implements SourceState {}
 
-    /** The replication stream arrives, and is appended to this generation (a snapshot with the stream after it) on disk. */
+    /** The replication stream arrives, and is appended to this generation on disk. */
     record Streaming(Generation generation) implements SourceState {}
 
-    /** Disconnected on purpose, because the spool (the on-disk buffer) cannot take more. */
+    /** Disconnected on purpose, because the spool cannot take more. */
     record Waiting() implements SourceState {}
 
     /** Has stopped for good. */

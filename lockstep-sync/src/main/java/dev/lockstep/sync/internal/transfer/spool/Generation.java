@@ -17,8 +17,8 @@ import org.slf4j.LoggerFactory;
  * One snapshot of a source shard and the replication stream that follows it, buffered on disk until the target has applied them.
  * Thread-safe; only the replication connection appends.
  *
- * <p>Each full resynchronization starts a new generation, in its own folder of the spool (the shard's disk buffer). A generation has no
- * snapshot if the target already had the data before its start. A position is a replication ID with an offset.
+ * <p>Each full resynchronization starts a new generation, in its own folder of the spool. A generation has no snapshot if the target
+ * already had the data before its start. A position is a replication ID with an offset.
  */
 public final class Generation {
 

@@ -19,8 +19,8 @@ import org.slf4j.LoggerFactory;
  * A list of key names in a temporary file. A caller that must revisit some keys of the target can read this list instead of scanning the
  * target. Thread-safe.
  *
- * <p>The file borrows free space of the spool, the on-disk buffer for replication data. The list is discarded if that data needs the space,
- * the disk fails, or a key name is too long. The caller must then fall back to a scan.
+ * <p>The file borrows free space of the spool. The list is discarded if the spool needs the space, the disk fails, or a key name is too
+ * long. The caller must then fall back to a scan.
  */
 public final class KeyList implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeyList.class);

@@ -26,9 +26,9 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Canaries {
     /* A flush of the target, or a server that restarts without its data, removes the canaries with everything else. The per-slot
-     * checkpoints (applied stream offsets) cannot show such a loss: a slot without a checkpoint looks like a slot that had no writes, and
-     * the next transaction recreates it. That is why a canary is written only once. Every 64th slot has a canary, so each node has some
-     * unless it owns very few slots.
+     * checkpoints cannot show such a loss: a slot without a checkpoint looks like a slot that had no writes, and the next transaction
+     * recreates it. That is why a canary is written only once. Every 64th slot has a canary, so each node has some unless it owns very few
+     * slots.
      *
      * A server that restarts from an outdated RDB or AOF file still has its canaries, while the shard's progress record, on another server,
      * still claims the lost writes. So the record is also written beside each canary, where it is rolled back together with the data. The

@@ -12,7 +12,7 @@ public final class CopyMetadata {
      * the hash at a cut-over. */
 
     public enum Field {
-        /** For each shard: its primary's run id when the shard's copy was last live (caught up with the source). */
+        /** For each shard: its primary's run id when the shard's copy was last live. */
         LIVE(true),
         /** For each shard: that primary's {@code master_replid2} at the same time. */
         PARENT(true),

@@ -71,7 +71,7 @@ public final class CopyOptions implements Cloneable {
 
     /** The parts of values that may be dropped because an older target cannot store them. */
     public Set<Loss> allowedLosses = Set.of();
-    /** Which process this is, if several processes (members) divide the source's slots among them. */
+    /** Which process this is, if several members divide the source's slots among them. */
     public Member member = Member.ONLY;
     /** The slots of each member. Null unless this process runs as a member. */
     public @Nullable SlotAssignment assignment;
@@ -108,7 +108,6 @@ public final class CopyOptions implements Cloneable {
         });
     }
 
-    /** @param nanoClock monotonic nanoseconds */
     public Throttle newThrottle(LongSupplier nanoClock) {
         return new Throttle(new RateLimiter(keysPerSecond, nanoClock), new RateLimiter(bytesPerSecond, nanoClock));
     }

@@ -13,8 +13,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The persistent state of a copy (a sync job from a source to a target). It is stored in a hash in the target, so that a restarted process
- * can resume. Immutable.
+ * The persistent state of a copy. It is stored in a hash in the target, so that a restarted process can resume. Immutable.
  *
  * @param shards the progress of each source shard
  * @param selection which keys are copied; null if not recorded, which for an existing copy means all keys
@@ -42,8 +41,8 @@ public record CopyRecord(
     static final int FORMAT_WITHOUT_MEMBERS = 2;
 
     /**
-     * For a copy that is split among several processes (members). The fields are the same; the number locks out older releases, which would
-     * write concurrently with the members.
+     * For a copy that is split among several members. The fields are the same; the number locks out older releases, which would write
+     * concurrently with the members.
      */
     static final int FORMAT_WITH_MEMBERS = 3;
 

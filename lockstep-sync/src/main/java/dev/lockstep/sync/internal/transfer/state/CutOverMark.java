@@ -20,8 +20,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A marker stored in the target by a cut-over (the end of a migration, after which the application uses the target). It prevents a
- * restarted copy from overwriting the keys that were handed over. Immutable.
+ * A marker stored in the target by a cut-over. It prevents a restarted copy from overwriting the keys that were handed over. Immutable.
  *
  * @param selection the keys that the copy wrote
  * @param time of the cut-over, in whole seconds

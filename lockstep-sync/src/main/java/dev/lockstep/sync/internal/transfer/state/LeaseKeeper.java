@@ -14,11 +14,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Acquires the target's lease (an expiring key that admits one writing process), and renews it on a background thread.
+ * Acquires the target's lease, and renews it on a background thread.
  *
- * <p>A copy runs either as a single process, which holds the lease of the whole copy, or as several processes (members) with one lease
- * each. Members may write only while the target stores their slot assignment, which says who copies which slots. So a single process marks
- * any assignment as ended before it writes.
+ * <p>A copy runs either as a single process, which holds the lease of the whole copy, or as several members with one lease each. Members
+ * may write only while the target stores their slot assignment. So a single process marks any assignment as ended before it writes.
  */
 public final class LeaseKeeper implements AutoCloseable {
 

@@ -20,10 +20,9 @@ import org.jspecify.annotations.Nullable;
  * slots), but never by both. Thread-safe.
  */
 public final class Membership {
-    /* A lease is an expiring lock key in the target; its epoch key counts the acquisitions. There is one lease for the whole copy, and one
-     * per member. A member's lease is valid only while the target stores the member's assignment.
-     * The holder of the whole copy's lease may end the assignment once all members' leases have expired. If a member was only frozen, its
-     * next renewal then fails, and the Fence blocks the writes that it has sent. */
+    /* There is one lease for the whole copy, and one per member. A member's lease is valid only while the target stores the member's
+     * assignment. The holder of the whole copy's lease may end the assignment once all members' leases have expired. If a member was only
+     * frozen, its next renewal then fails, and the Fence blocks the writes that it has sent. */
 
     private final CopyOptions options;
     private final MetadataKeys metadataKeys;
@@ -50,8 +49,8 @@ public final class Membership {
     }
 
     /**
-     * Set by the member that removes the assignment at the cut-over (the end of the migration). That member continues without an
-     * assignment, and may block the other members' writes.
+     * Set by the member that removes the assignment at the cut-over. That member continues without an assignment, and may block the other
+     * members' writes.
      */
     public void setOutlivesAssignment(boolean outlives) {
         outlivesAssignment = outlives;

@@ -17,7 +17,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Assigns the source's slots to the members of a copy, which are the processes that share its work. Stored in the target. Immutable.
+ * Assigns the source's slots to the members of a copy. Stored in the target. Immutable.
  *
  * @param id distinguishes it from earlier and later assignments; {@link #ENDED_ID} once no member may work under it
  * @param sharedOptions the options that all members must have in common, as text for the user

@@ -24,9 +24,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A lease, stored as an expiring key in the target, that lets only one process at a time run a copy (a sync job). After a crash, the
- * successor takes over when the lease expires. A second key, the epoch, counts the acquisitions, and has an ID of the data
- * ({@link TargetIdentity}). Thread-safe.
+ * A lease, stored as an expiring key in the target, that lets only one process at a time run a copy. After a crash, the successor takes
+ * over when the lease expires. A second key, the epoch, counts the acquisitions, and has an ID of the data ({@link TargetIdentity}).
+ * Thread-safe.
  *
  * <p>Copies with {@code --copy-name} may share a target, and each has its own lease. A copy may also be divided by slots among several
  * processes, its members. Each member then has a lease, in addition to the lease of the whole copy.

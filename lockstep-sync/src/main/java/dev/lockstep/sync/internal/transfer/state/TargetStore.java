@@ -49,7 +49,7 @@ public final class TargetStore {
         return text == null ? null : ShardRecord.parse(shardNumber, text, metadataKeys());
     }
 
-    /** If several processes (members) share the copy, returns only this member's shards. */
+    /** If several members share the copy, returns only this member's shards. */
     public CopyRecord readCopyRecord() throws RetryLaterException, InterruptedException {
         return readCopyRecord(connection, metadataKeys()).forMember(primaries.member());
     }

@@ -23,16 +23,15 @@ import java.util.function.Consumer;
  * it would run twice. To fence a writer means to rule this out.
  *
  * <p>A writer is one set of connections to the target ({@code TargetNodes}) with a unique client name. It becomes a former writer when this
- * process closes it, or when its process loses the lease (the expiring lock key in the target).
+ * process closes it, or when its process loses the lease.
  */
 public final class Fence {
 
     /* Before a new writer reads or writes anything, it fences all former writers with CLIENT KILL. If the copy is split among several
-     * processes (members), the other members' writers are spared.
-     * On a node that refuses CLIENT KILL, every write is conditional on a per-writer key, called a permit. There, a writer is fenced by
-     * deleting its permit.
-     * A writer gets its name and permits first, and then checks that its process still holds the lease. So either a new lease holder sees
-     * the writer and fences it, or the check comes after the takeover and fails. */
+     * members, the other members' writers are spared. On a node that refuses CLIENT KILL, every write is conditional on a per-writer key,
+     * called a permit. There, a writer is fenced by deleting its permit. A writer gets its name and permits first, and then checks that its
+     * process still holds the lease. So either a new lease holder sees the writer and fences it, or the check comes after the takeover and
+     * fails. */
 
     private static final RespCommand CLIENT_LIST = RespCommand.of("CLIENT", "LIST", "TYPE", "NORMAL");
 

@@ -43,7 +43,6 @@ public final class TargetAccess {
     /** Read at each connection, since a failover may bring another release. */
     private volatile BacklenForm backlenForm = BacklenForm.WIDE;
 
-    /** @param nanoClock monotonic nanoseconds */
     public TargetAccess(
             ServerAccess servers, KeySelection selection, Fence fence, Throttle throttle, LongSupplier nanoClock) {
         this.servers = servers;

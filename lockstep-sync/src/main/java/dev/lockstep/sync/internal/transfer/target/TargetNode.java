@@ -60,7 +60,6 @@ public final class TargetNode implements ServerLink.Listener, Primaries.Connecti
 
     /**
      * @param budget how many bytes may be unanswered before a send waits
-     * @param nanoClock monotonic nanoseconds
      * @param timeout how long to wait for a reply
      */
     public TargetNode(

@@ -21,7 +21,7 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads and hashes many keys of one database at one side (the source or the target) of a comparison. Thread-safe.
+ * Reads and hashes many keys of one database at one side of a comparison. Thread-safe.
  *
  * <p>Each key has a {@code KeyReadState}, which supplies its next commands (type, then size, then expiry and pages of the value) and
  * consumes their replies. In each round, this class pipelines those commands to all servers in parallel, up to a budget of reply bytes. It

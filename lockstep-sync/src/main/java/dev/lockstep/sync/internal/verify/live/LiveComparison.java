@@ -30,8 +30,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The comparison before a cut-over (the switch of the application to the target). It stays up to date while both sides change, by comparing
- * each changed key again, so that writes are paused only for the last few.
+ * The comparison before a cut-over. It stays up to date while both sides change, by comparing each changed key again, so that writes are
+ * paused only for the last few.
  */
 final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNotifier.Listener {
     /* The steps are compareAll (one full scan), converge (rounds until few changed keys are left), and verifyRemaining (the last round,

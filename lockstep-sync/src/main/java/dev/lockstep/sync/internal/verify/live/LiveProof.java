@@ -18,9 +18,9 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Verifies that the target equals the source for a cut-over (the switch of the application to the target). {@link #begin} starts a
- * {@link LiveComparison}, which does most of its work before writes are paused. {@link #holds} and {@link #verifyAll} instead compare
- * everything at once, and return whether both sides are equal.
+ * Verifies that the target equals the source for a cut-over. {@link #begin} starts a {@link LiveComparison}, which does most of its work
+ * before writes are paused. {@link #holds} and {@link #verifyAll} instead compare everything at once, and return whether both sides are
+ * equal.
  */
 public record LiveProof(VerifySettings settings, Consumer<VerifyResult> results) implements Proof, IncrementalProof {
 
