@@ -54,7 +54,7 @@ public final class BackupCost {
 
     private BackupCost(LocalDeployment source, MixedWrites writes, Options options) {
         this.primary = source.primary();
-        this.replica = source.replicas().get(0);
+        this.replica = source.replicas().getFirst();
         this.writes = writes;
         this.options = options;
     }

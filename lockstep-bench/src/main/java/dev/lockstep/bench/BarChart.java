@@ -44,7 +44,7 @@ final class BarChart {
                     MAX_BAR_WIDTH * median / maxMedian,
                     isLockstep ? LOCKSTEP_COLOR : OTHER_COLOR));
             // A column is named by its unit alone, such as "ops/s", or like "Duration (s)".
-            String column = table.columns().get(0).name();
+            String column = table.columns().getFirst().name();
             String figure = column.endsWith(")")
                     ? String.format(Locale.ROOT, "%s: %,.0f", column, median)
                     : String.format(Locale.ROOT, "%,.0f %s", median, column);

@@ -114,14 +114,14 @@ public final class CutOverPause {
         Path spool = Files.createTempDirectory("lockstep-bench");
         AtomicBoolean stopped = new AtomicBoolean();
         CompletableFuture<Void> load = CompletableFuture.runAsync(
-                () -> write(keysPerType, stopped), task -> new Thread(task, "bench-writes").start());
+                () -> write(keysPerType, stopped), task -> Thread.ofPlatform().name("bench-writes").start(task));
         try (Sync sync = Sync.from(from).to(to).spool(spool).start()) {
             List<VerifyResult> results = new ArrayList<>();
             Proof live = Verify.between(from, to).liveProof(results::add);
             // A Proof is the check that both sides are equal. cutOver() recognizes the object from liveProof(), and
             // compares incrementally. Wrapping it in a lambda prevents that, and so forces a full comparison during
             // the pause.
-            CutOver result = sync.cutOver(Duration.ofSeconds(10), incremental ? live : () -> live.holds(), line -> {});
+            CutOver result = sync.cutOver(Duration.ofSeconds(10), incremental ? live : () -> live.holds(), _ -> {});
             if (!result.done()) {
                 throw new IllegalStateException("The cut-over was aborted, so its write pause cannot be measured"
                         + (results.isEmpty() ? "" : ". Results of comparing source and target: " + results));

@@ -99,7 +99,7 @@ public final class DatabaseCosts {
                             List.of(
                                     ProductCache.followed(database, products, "product(id)"),
                                     ProductCache.followed(database, products, "auto"),
-                                    caches.get(0)),
+                                    caches.getFirst()),
                             results);
                 }
                 results.write();
@@ -132,7 +132,7 @@ public final class DatabaseCosts {
             results.compare(
                     "one key with " + WRITES_PER_SECOND + " writes/s, " + MAX_CALLERS + " readers",
                     COLUMNS,
-                    List.of(caches.get(0), ProductCache.none(products)),
+                    List.of(caches.getFirst(), ProductCache.none(products)),
                     ProductCache::name,
                     this::hotKeyRound);
         }
@@ -183,7 +183,7 @@ public final class DatabaseCosts {
                     0,
                     1000 / WRITES_PER_SECOND,
                     TimeUnit.MILLISECONDS);
-            double[] figures = round(() -> cache.read().get(0), MAX_CALLERS);
+            double[] figures = round(() -> cache.read().getFirst(), MAX_CALLERS);
             if (writes.isDone()) {
                 writes.get();
             }

@@ -46,7 +46,7 @@ public final class DrillTotals {
                 .filter(drill -> !verdict(drill).equals("VALID"))
                 .forEach(drill -> text.append(
                         " `%s` was %s.".formatted(drill.required("command").asString(), verdict(drill))));
-        JsonNode first = drills.get(0);
+        JsonNode first = drills.getFirst();
         // The JSON's fields show the kind of drill: "findings" for sync, "clients" for Redis clients, otherwise
         // database caches.
         if (first.has("findings")) {
@@ -55,7 +55,7 @@ public final class DrillTotals {
             text.append(" The drills had %s failovers, on %s."
                     .formatted(
                             sum(drills, "failovers"),
-                            first.required("servers").get(0).asString()));
+                            first.required("servers").getFirst().asString()));
             if (first.has("clients")) {
                 appendClients();
             } else {
@@ -106,7 +106,7 @@ public final class DrillTotals {
             return;
         }
         Map<String, List<JsonNode>> lockstepCaches = new LinkedHashMap<>(caches);
-        lockstepCaches.keySet().retainAll(faults.get(0).required("backMillis").propertyNames());
+        lockstepCaches.keySet().retainAll(faults.getFirst().required("backMillis").propertyNames());
         appendHeader(
                 "Write recovery after " + faults.size() + " database faults", List.copyOf(lockstepCaches.keySet()));
         row(

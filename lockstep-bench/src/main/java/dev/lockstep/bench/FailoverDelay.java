@@ -135,10 +135,7 @@ public final class FailoverDelay {
     }
 
     private static Thread start(Runnable task) {
-        Thread thread = new Thread(task, "failover-delay");
-        thread.setDaemon(true);
-        thread.start();
-        return thread;
+        return Thread.ofPlatform().daemon().name("failover-delay").start(task);
     }
 
     /** Writes directly to the replica until it accepts a write, which proves that it was promoted. */

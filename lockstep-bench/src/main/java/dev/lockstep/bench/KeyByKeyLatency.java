@@ -153,8 +153,8 @@ public final class KeyByKeyLatency {
             }
             // Percentiles are in thousandths: 900 is p90.
             return new double[] {
-                LatencyTable.percentile(Arrays.stream(micros.get(0)), 900),
-                LatencyTable.percentile(Arrays.stream(micros.get(0)), 990),
+                LatencyTable.percentile(Arrays.stream(micros.getFirst()), 900),
+                LatencyTable.percentile(Arrays.stream(micros.getFirst()), 990),
                 100
                         * (after.cpuSeconds() - before.cpuSeconds())
                         / ((after.sampledAtNanos() - before.sampledAtNanos()) / 1e9)
@@ -183,7 +183,7 @@ public final class KeyByKeyLatency {
     private static void send(Jedis jedis, SampleLoad.Command command) {
         List<String> words = command.words();
         jedis.sendCommand(
-                () -> words.get(0).getBytes(StandardCharsets.US_ASCII),
+                () -> words.getFirst().getBytes(StandardCharsets.US_ASCII),
                 words.subList(1, words.size()).toArray(String[]::new));
     }
 }

@@ -49,7 +49,7 @@ public final class Latency {
                     + deployment.serverVersion() + ", " + servers + "; " + options.describeRounds() + ".");
             List<Contender> contenders = peers.withLockstep(cache);
             // The argument 1 is the number of calls in flight, which gives a blocking adapter.
-            Keys.fill(contenders.get(0).calls().apply(1));
+            Keys.fill(contenders.getFirst().calls().apply(1));
             warmUp(contenders);
             int only = options.number("--rate");
             for (int rate : only == 0 ? List.of(1_000, 10_000) : List.of(only)) {

@@ -36,8 +36,7 @@ final class MixedWrites implements AutoCloseable {
         this.socket = new Socket(InetAddress.getLoopbackAddress(), port);
         socket.setTcpNoDelay(true);
         this.out = socket.getOutputStream();
-        this.replies = new Thread(this::discardReplies, "bench-replies");
-        replies.setDaemon(true);
+        this.replies = Thread.ofPlatform().daemon().name("bench-replies").unstarted(this::discardReplies);
         replies.start();
     }
 

@@ -36,7 +36,7 @@ record ProductCache(String name, Read read, Write write) {
         Write write = agreement == Agreement.NEVER_OLDER
                 ? id -> products.change(id, transaction -> cache.changing(transaction, id))
                 : id -> {
-                    products.change(id, transaction -> {});
+                    products.change(id, _ -> {});
                     cache.changed(List.of(id));
                 };
         return new ProductCache("Lockstep, " + agreement.id(), cache::get, write);
@@ -46,11 +46,11 @@ record ProductCache(String name, Read read, Write write) {
     static ProductCache followed(CachedDatabase database, Products products, String rules) throws SQLException {
         ReadThrough<Integer, String> cache = database.cache(
                 rules, products::load, CacheSpec.of(ValueCodec.text()).follow(rules));
-        return new ProductCache("Lockstep, follow=" + rules, cache::get, id -> products.change(id, transaction -> {}));
+        return new ProductCache("Lockstep, follow=" + rules, cache::get, id -> products.change(id, _ -> {}));
     }
 
     static ProductCache none(Products products) {
-        return new ProductCache("no cache", products::load, id -> products.change(id, transaction -> {}));
+        return new ProductCache("no cache", products::load, id -> products.change(id, _ -> {}));
     }
 
     /** Plain cache-aside: GET, else load and SET; DEL after the commit. It does not wait for the reply to SET. */
@@ -70,7 +70,7 @@ record ProductCache(String name, Read read, Write write) {
             return loaded;
         };
         return new ProductCache("cache-aside, through " + client, read, id -> {
-            products.change(id, transaction -> {});
+            products.change(id, _ -> {});
             redis.del(prefix + id);
         });
     }

@@ -98,7 +98,7 @@ public final class PromotionTime {
 
     private static double promote(Deployment target) throws InterruptedException {
         long startNanos = System.nanoTime();
-        PromotionResult result = Promotion.of(target).run(line -> {});
+        PromotionResult result = Promotion.of(target).run(_ -> {});
         if (!result.isPromoted()) {
             throw new IllegalStateException("The promotion was rejected: " + result.refusals());
         }

@@ -33,6 +33,6 @@ record Ratios(List<Double> sorted) {
 
     /** A ratio of all rounds together, followed by the range of the single rounds. */
     String withRange(double ratio) {
-        return String.format(Locale.ROOT, "**%.2f** (%.2f–%.2f)", ratio, sorted.get(0), sorted.get(sorted.size() - 1));
+        return String.format(Locale.ROOT, "**%.2f** (%.2f–%.2f)", ratio, sorted.getFirst(), sorted.getLast());
     }
 }

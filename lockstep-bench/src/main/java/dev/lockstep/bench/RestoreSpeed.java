@@ -114,7 +114,7 @@ public final class RestoreSpeed {
         Servers.deleteRecursively(directory.resolve("appendonlydir"));
         Path shard = Restore.latest(folder)
                 .into(directory.resolve("restored"), LoadListener.NONE)
-                .get(0)
+                .getFirst()
                 .path();
         Files.move(shard.resolve("appendonlydir"), directory.resolve("appendonlydir"));
     }

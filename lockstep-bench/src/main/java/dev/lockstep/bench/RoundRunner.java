@@ -29,7 +29,7 @@ final class RoundRunner {
         for (int i = 0; i < shape.threads(); i++) {
             CallingThread worker = new CallingThread(contender, shape, running::get, failure);
             workers.add(worker);
-            threads.add(new Thread(worker, "bench-" + i));
+            threads.add(Thread.ofPlatform().name("bench-" + i).unstarted(worker));
         }
         long serverBeforeNanos = serverCpuNanos();
         long clientBeforeNanos = process.getProcessCpuTime();

@@ -98,7 +98,7 @@ public final class ServerLoad {
         LocalServer primary = cluster ? redis.primary(SlotHash.getSlot(KEY)) : redis.primary();
         Map<String, LocalServer> servers = new LinkedHashMap<>();
         servers.put("The primary", primary);
-        servers.put("Its replica", redis.replicas(primary).get(0));
+        servers.put("Its replica", redis.replicas(primary).getFirst());
         if (cluster) {
             servers.put(
                     "Another primary",
@@ -107,7 +107,7 @@ public final class ServerLoad {
                             .findFirst()
                             .orElseThrow());
         } else {
-            servers.put("A sentinel", redis.sentinels().get(0));
+            servers.put("A sentinel", redis.sentinels().getFirst());
         }
         List<Lockstep> connected = new ArrayList<>();
         try {

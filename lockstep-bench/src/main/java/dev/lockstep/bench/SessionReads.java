@@ -47,7 +47,7 @@ public final class SessionReads {
                     LettuceCalls.contender("Lockstep, session()", cache.session()),
                     LettuceCalls.contender("Lettuce, primary only", primary.sync(), primary.async()),
                     LettuceCalls.contender("Lockstep, primary()", cache.primary()));
-            Keys.fill(contenders.get(0).calls().apply(1));
+            Keys.fill(contenders.getFirst().calls().apply(1));
             RoundRunner load = new RoundRunner(options.number("--millis"));
             for (LoadShape shape : LoadShape.ALL) {
                 LoadShape readHeavy = shape.writingEvery(WRITE_EVERY);

@@ -61,7 +61,7 @@ final class SetLoad implements AutoCloseable {
                 pipelines.add(commands.toByteArray());
             }
             Socket socket = new Socket(primary.host(), primary.port());
-            shards.add(new Shard(socket, pipelines, names.get(0)));
+            shards.add(new Shard(socket, pipelines, names.getFirst()));
             socket.setTcpNoDelay(true);
             socket.getOutputStream().write(encoded("CLIENT", "REPLY", "OFF"));
         }

@@ -123,7 +123,7 @@ public final class SwitchoverGap {
     /** A replica of the key's shard. Waits until the former primary has become one. */
     private LocalServer replica() {
         await("No replica is available", () -> !replicas().isEmpty());
-        return replicas().get(0);
+        return replicas().getFirst();
     }
 
     private List<LocalServer> replicas() {

@@ -79,11 +79,11 @@ public final class SyncLag {
             try (SyncProcess copier =
                     SyncProcess.startAndAwaitLive(source, target, "-Xmx" + options.number("--heap") + "m")) {
                 lag.addFollower("Lockstep", target.primary(), copier.pid());
-                lag.addFollower("REPLICAOF", replica.dataNodes().get(0), 0);
+                lag.addFollower("REPLICAOF", replica.dataNodes().getFirst(), 0);
                 int only = options.number("--rate");
                 List<Integer> rates = only > 0 ? List.of(only) : List.of(10_000, 25_000, 50_000, 75_000, 100_000);
                 for (int i = 0; i < options.number("--warmups"); i++) {
-                    lag.round(rates.get(0), options.number("--millis"));
+                    lag.round(rates.getFirst(), options.number("--millis"));
                 }
                 for (int rate : rates) {
                     results.add(lag.measure(rate, options));

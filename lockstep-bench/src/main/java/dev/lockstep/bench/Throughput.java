@@ -51,7 +51,7 @@ public final class Throughput {
                     out);
             List<Contender> contenders = peers.withLockstep(cache);
             // The argument is the window: the number of calls in flight per thread. 1 means blocking calls.
-            Keys.fill(contenders.get(0).calls().apply(1));
+            Keys.fill(contenders.getFirst().calls().apply(1));
             RoundRunner load = new RoundRunner(options.number("--millis"));
             // Warm up under the busiest load: with a single caller, the JIT compiler would take minutes.
             InterleavedRounds.run(

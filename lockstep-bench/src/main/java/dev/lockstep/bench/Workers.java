@@ -19,7 +19,7 @@ final class Workers {
     Workers(int count, Work work) {
         for (int i = 0; i < count; i++) {
             int number = i;
-            threads.add(new Thread(() -> run(work, number), "bench-" + number));
+            threads.add(Thread.ofPlatform().name("bench-" + number).unstarted(() -> run(work, number)));
         }
         threads.forEach(Thread::start);
     }

@@ -53,8 +53,7 @@ public record BackupListing(
             long keys,
             boolean pinned,
             Instant momentTime,
-            LossCandidate candidate) {
-    }
+            LossCandidate candidate) {}
 
     /**
      * The progress of the upload program set with {@link Backup#after}, judged by its exit codes.

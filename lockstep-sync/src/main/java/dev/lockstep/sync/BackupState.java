@@ -45,7 +45,6 @@ public record BackupState(
         damageMessages = List.copyOf(damageMessages);
     }
 
-
     /**
      * Returns why the latest moments lack the application's writes: the source is a server that the application no longer uses, has
      * replaced the original one, or is the target of a {@link Sync} that has stopped. The first sentence states the problem, the others the

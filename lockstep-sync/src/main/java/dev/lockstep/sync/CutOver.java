@@ -20,5 +20,4 @@ public record CutOver(
     public CutOver {
         openAfterRestart = List.copyOf(openAfterRestart);
     }
-
 }

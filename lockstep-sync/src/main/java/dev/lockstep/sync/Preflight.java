@@ -33,7 +33,6 @@ public record Preflight(List<Finding> findings) {
             this(weight, message, advice, false);
         }
 
-
         /** The warning of a check that could not be made. */
         public static Finding unchecked(String message, String advice) {
             return new Finding(Weight.WARNING, message, advice, true);

@@ -46,7 +46,8 @@ public final class SyncException extends RuntimeException implements Message.Car
     public static SyncException from(OperatorNeededException failure) {
         // The constructor sets sourceLostData from the type of the cause.
         SyncException exception = of(
-                failure.localizableMessage(), failure instanceof SourceLostDataException ? failure : failure.getCause());
+                failure.localizableMessage(),
+                failure instanceof SourceLostDataException ? failure : failure.getCause());
         exception.setStackTrace(failure.getStackTrace());
         return exception;
     }

@@ -63,10 +63,6 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
             Message problemMessage,
             boolean awaitsSnapshot) {
 
-
-
-
-
         /** Whether the copy makes no progress, for the reason that {@link #problem} gives. */
         public boolean isHindered() {
             return !problem.isEmpty() && !isOnlyDelayed;

@@ -13,12 +13,26 @@ class SyncMetersTest {
 
     private static SyncProgress.Lane lane(
             SyncProgress.Phase phase, long applied, long written, long lag, String problem) {
-        return new SyncProgress.Lane("shard", phase, 10, 10, 7, applied, written, 3, lag, problem, false, Message.verbatim(problem), false);
+        return new SyncProgress.Lane(
+                "shard", phase, 10, 10, 7, applied, written, 3, lag, problem, false, Message.verbatim(problem), false);
     }
 
     @Test
     void aCopyThatIsOnlySlowIsNotHindered() {
-        SyncProgress.Lane slow = new SyncProgress.Lane("shard", SyncProgress.Phase.CATCH_UP, 10, 10, 7, 50, 80, 3, 200, "too slow", true, Message.verbatim("too slow"), false);
+        SyncProgress.Lane slow = new SyncProgress.Lane(
+                "shard",
+                SyncProgress.Phase.CATCH_UP,
+                10,
+                10,
+                7,
+                50,
+                80,
+                3,
+                200,
+                "too slow",
+                true,
+                Message.verbatim("too slow"),
+                false);
         SimpleMeterRegistry registry = new SimpleMeterRegistry();
         SyncMeters meters = new SyncMeters(() -> new SyncProgress(Duration.ZERO, List.of(slow)));
         meters.bindTo(registry);

@@ -19,7 +19,7 @@ final class LoadProgress implements LoadListener {
     private final Output output;
     private final long intervalNanos;
     private long printedAtNanos = System.nanoTime();
-    private Consumer<KeptKey> onKept = key -> {};
+    private Consumer<KeptKey> onKept = _ -> {};
     private long keptKeys;
     private boolean memoryUnknown;
 

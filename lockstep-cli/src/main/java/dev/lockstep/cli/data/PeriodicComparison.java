@@ -49,7 +49,8 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
     private final Verify verify;
     private final Duration interval;
     private final Supplier<SyncProgress> progress;
-    private final Thread thread = new Thread(this::runLoop, "lockstep-comparison");
+    private final Thread thread =
+            Thread.ofPlatform().daemon().name("lockstep-comparison").unstarted(this::runLoop);
     private volatile boolean closed;
     private volatile @Nullable Comparison lastResult;
 
@@ -67,7 +68,6 @@ final class PeriodicComparison implements MeterBinder, AutoCloseable {
     }
 
     void start() {
-        thread.setDaemon(true);
         thread.start();
     }
 

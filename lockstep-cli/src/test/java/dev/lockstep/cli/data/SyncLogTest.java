@@ -14,8 +14,22 @@ class SyncLogTest {
     @CsvSource({"CATCH_UP, 10, 100, false", "CATCH_UP, 10, 101, true", "FULL_COPY, 11, 100, true", "LIVE, 10, 100, true"
     })
     void aProblemIsGoneOnlyWhenTheCopyAdvancesOrIsLive(Phase phase, long snapshotBytes, long applied, boolean gone) {
-        Lane stalled = new Lane("shard", Phase.CATCH_UP, 10, 20, 0, 100, 200, 0, 0, "no answer", false, Message.verbatim("no answer"), false);
-        Lane reconnected = new Lane("shard", phase, snapshotBytes, 20, 0, applied, 200, 0, 0, "", false, Message.EMPTY, false);
+        Lane stalled = new Lane(
+                "shard",
+                Phase.CATCH_UP,
+                10,
+                20,
+                0,
+                100,
+                200,
+                0,
+                0,
+                "no answer",
+                false,
+                Message.verbatim("no answer"),
+                false);
+        Lane reconnected =
+                new Lane("shard", phase, snapshotBytes, 20, 0, applied, 200, 0, 0, "", false, Message.EMPTY, false);
 
         assertThat(SyncLog.hasRecovered(stalled, reconnected)).isEqualTo(gone);
     }

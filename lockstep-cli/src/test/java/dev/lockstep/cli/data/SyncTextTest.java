@@ -28,7 +28,20 @@ class SyncTextTest {
     }
 
     private static Lane following(Phase phase, long applied, long written, long lagMillis, String problem) {
-        return new Lane("one", phase, 0, -1, 0, applied, written, 7, lagMillis, problem, false, Message.verbatim(problem), false);
+        return new Lane(
+                "one",
+                phase,
+                0,
+                -1,
+                0,
+                applied,
+                written,
+                7,
+                lagMillis,
+                problem,
+                false,
+                Message.verbatim(problem),
+                false);
     }
 
     @Test
@@ -95,7 +108,20 @@ class SyncTextTest {
 
     @Test
     void aSlowCopySaysWhyButIsNotHinderedForWatch() {
-        Lane slow = new Lane("one", Phase.CATCH_UP, 0, -1, 0, 10, 12, 7, 24_000, "too slow", true, Message.verbatim("too slow"), false);
+        Lane slow = new Lane(
+                "one",
+                Phase.CATCH_UP,
+                0,
+                -1,
+                0,
+                10,
+                12,
+                7,
+                24_000,
+                "too slow",
+                true,
+                Message.verbatim("too slow"),
+                false);
         assertThat(SyncText.line(at(1, slow))).endsWith("(warning: too slow)");
         assertThat(pace.state(new SyncProgress(Duration.ofSeconds(2), List.of(slow)), null))
                 .returns(null, CopyState::problem)
@@ -112,7 +138,20 @@ class SyncTextTest {
 
     @Test
     void shardsStandOnOneLineOrInATable() {
-        Lane other = new Lane("two", Phase.CONNECTING, 0, -1, 0, 0, 0, 0, 0, "nothing listens there", false, Message.verbatim("nothing listens there"), false);
+        Lane other = new Lane(
+                "two",
+                Phase.CONNECTING,
+                0,
+                -1,
+                0,
+                0,
+                0,
+                0,
+                0,
+                "nothing listens there",
+                false,
+                Message.verbatim("nothing listens there"),
+                false);
         SyncFacts facts = at(61, following(Phase.LIVE, 10, 12, 300, ""), other);
         assertThat(SyncText.line(facts))
                 .isEqualTo("1:01 min  one: live, lag 2 B, 0.3 s;"

@@ -48,7 +48,7 @@ public final class Verify {
     private boolean isTargetShared;
     private boolean allowsEmptySelection;
     private List<SlotRange> slots = List.of(SlotRange.ALL);
-    private VerifyListener listener = now -> {};
+    private VerifyListener listener = _ -> {};
 
     private Verify(Deployment source, Deployment target) {
         this.source = source;

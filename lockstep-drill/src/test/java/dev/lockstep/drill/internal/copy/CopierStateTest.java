@@ -12,7 +12,8 @@ import org.junit.jupiter.api.Test;
 class CopierStateTest {
 
     private static SyncProgress.Lane lane(Phase phase, long done, long total, String problem) {
-        return new SyncProgress.Lane("shard", phase, done, total, done, 100, 130, 5, done, problem, false, Message.verbatim(problem), false);
+        return new SyncProgress.Lane(
+                "shard", phase, done, total, done, 100, 130, 5, done, problem, false, Message.verbatim(problem), false);
     }
 
     @Test

@@ -2,7 +2,6 @@ package dev.lockstep.format.internal.command;
 
 import static dev.lockstep.format.internal.command.Resp.ascii;
 
-import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.Plural;
 import java.util.HashSet;
@@ -19,45 +18,6 @@ import org.jspecify.annotations.Nullable;
  */
 public sealed interface CommandEffect {
 
-    void accept(Visitor visitor) throws RetryLaterException, InterruptedException;
-
-    /** No method has a default, so a new kind of effect does not compile until every visitor handles it. */
-    interface Visitor {
-
-        void visit(CrossSlot effect);
-
-        void visit(SingleSlot effect);
-
-        void visit(Split effect);
-
-        void visit(SwapDatabases effect);
-
-        void visit(Framing effect);
-
-        void visit(SlotEvent effect);
-
-        void visit(NoOp effect);
-
-        void visit(Unknown effect) throws RetryLaterException, InterruptedException;
-
-        void visit(Refused effect);
-    }
-
-    /** Visits the kinds of {@link CrossSlot} effect. */
-    interface CrossSlotVisitor {
-        void visit(Relocation effect) throws RetryLaterException, InterruptedException;
-
-        void visit(Transfer effect) throws RetryLaterException, InterruptedException;
-
-        void visit(Computation effect) throws RetryLaterException, InterruptedException;
-
-        void visit(Flush effect) throws RetryLaterException, InterruptedException;
-
-        void visit(FlushSlots effect) throws RetryLaterException, InterruptedException;
-
-        void visit(Functions effect) throws RetryLaterException, InterruptedException;
-    }
-
     /** An effect on several slots or on all, which no single transaction of the target can apply. */
     sealed interface CrossSlot extends CommandEffect {
 
@@ -65,40 +25,19 @@ public sealed interface CommandEffect {
         default @Nullable KeyedCommand keyedCommand() {
             return null;
         }
-
-        void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException;
-
-        @Override
-        default void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
     }
 
     /** A command, and the slots of its keys. */
     record KeyedCommand(RespCommand args, Set<Integer> slots) {}
 
     /** One command on one slot. */
-    record SingleSlot(SlotCommand command) implements CommandEffect {
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
-    }
+    record SingleSlot(SlotCommand command) implements CommandEffect {}
 
     /** Commands on one slot each, in order. Commands on different slots are independent. */
-    record Split(List<SlotCommand> commands) implements CommandEffect {
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
-    }
+    record Split(List<SlotCommand> commands) implements CommandEffect {}
 
     /** The value and the expiry of {@link #from} go to {@link #to}, in another slot, and replace what is there. */
     record Relocation(SlotKey from, SlotKey to, boolean keepsSource) implements CrossSlot {
-        @Override
-        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
-            visitor.visit(this);
-        }
 
         @Override
         public KeyedCommand keyedCommand() {
@@ -115,11 +54,6 @@ public sealed interface CommandEffect {
                 throw new IndexOutOfBoundsException(
                         "Expected " + Plural.of(minArgs, "argument") + ", including the command name");
             }
-        }
-
-        @Override
-        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
-            visitor.visit(this);
         }
 
         @Override
@@ -177,10 +111,6 @@ public sealed interface CommandEffect {
      */
     record Computation(RespCommand args, int slot, int destinationIndex, List<Integer> keysInOtherSlots)
             implements CrossSlot {
-        @Override
-        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
-            visitor.visit(this);
-        }
 
         @Override
         public KeyedCommand keyedCommand() {
@@ -200,64 +130,29 @@ public sealed interface CommandEffect {
     }
 
     /** Removes all keys of the current database, or of all databases, but only in the slots of the source shard. */
-    record Flush(RespCommand args, boolean allDatabases) implements CrossSlot {
-        @Override
-        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
-            visitor.visit(this);
-        }
-    }
+    record Flush(RespCommand args, boolean allDatabases) implements CrossSlot {}
 
     /** Removes all keys of some slots. */
-    record FlushSlots(List<SlotRange> slots) implements CrossSlot {
-        @Override
-        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
-            visitor.visit(this);
-        }
-    }
+    record FlushSlots(List<SlotRange> slots) implements CrossSlot {}
 
     /** Swaps two databases. */
-    record SwapDatabases(RespCommand args, int first, int second) implements CommandEffect {
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
-    }
+    record SwapDatabases(RespCommand args, int first, int second) implements CommandEffect {}
 
     /**
      * Changes function libraries on every primary of the target. Every source shard sends its own such command.
      *
      * @param mayFail whether the library may be gone already, because another shard's command came first
      */
-    record Functions(RespCommand args, boolean mayFail) implements CrossSlot {
-        @Override
-        public void acceptCrossSlot(CrossSlotVisitor visitor) throws RetryLaterException, InterruptedException {
-            visitor.visit(this);
-        }
-    }
+    record Functions(RespCommand args, boolean mayFail) implements CrossSlot {}
 
     /** A SELECT, MULTI or EXEC. The stream parser consumes these, so they are never applied. */
-    record Framing(RespCommand args) implements CommandEffect {
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
-    }
+    record Framing(RespCommand args) implements CommandEffect {}
 
     /** The source reports that slots change their owner. */
-    record SlotEvent(RespCommand args) implements CommandEffect {
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
-    }
+    record SlotEvent(RespCommand args) implements CommandEffect {}
 
     /** A command that changes no data, such as a message to subscribers. */
-    record NoOp() implements CommandEffect {
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
-        }
-    }
+    record NoOp() implements CommandEffect {}
 
     /**
      * A command that sync or the target does not know. Its keys must be read again at the source.
@@ -268,11 +163,6 @@ public sealed interface CommandEffect {
     record Unknown(RespCommand args, String reason, String syncAdvice) implements CommandEffect {
         public Unknown(RespCommand args, String reason) {
             this(args, reason, "");
-        }
-
-        @Override
-        public void accept(Visitor visitor) throws RetryLaterException, InterruptedException {
-            visitor.visit(this);
         }
     }
 
@@ -290,11 +180,6 @@ public sealed interface CommandEffect {
         /** A restart with the suggested option resumes at this command. */
         static Refused untilRestart(String reason) {
             return new Refused(reason, "Sync then resumes from this offset");
-        }
-
-        @Override
-        public void accept(Visitor visitor) {
-            visitor.visit(this);
         }
     }
 

@@ -57,19 +57,16 @@ public final class EffectDecision {
     }
 
     private static String describeArgumentError(RuntimeException e) {
-        if (e instanceof NumberFormatException) {
-            return "an argument is not a number";
-        }
-        if (e instanceof ArithmeticException) {
-            return "a number is out of range";
-        }
-        if (e instanceof ArrayIndexOutOfBoundsException) {
-            return "an argument is missing";
-        }
         String text = e.getMessage();
-        return text == null || text.isEmpty()
-                ? "an argument is invalid"
-                : Character.toLowerCase(text.charAt(0)) + text.substring(1);
+        return switch (e) {
+            case NumberFormatException _ -> "an argument is not a number";
+            case ArithmeticException _ -> "a number is out of range";
+            case ArrayIndexOutOfBoundsException _ -> "an argument is missing";
+            default ->
+                text == null || text.isEmpty()
+                        ? "an argument is invalid"
+                        : Character.toLowerCase(text.charAt(0)) + text.substring(1);
+        };
     }
 
     private static CommandEffect of(

@@ -48,8 +48,6 @@ public sealed class OperatorNeededException extends RuntimeException implements 
         return reason;
     }
 
-
-
     @Override
     public Message localizableMessage() {
         return message;

@@ -97,14 +97,11 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
 
     /** The failure for a file or folder that the system does not let this process read. */
     public static OperatorNeededException unreadable(Path path, IOException cause) {
-        String text;
-        if (cause instanceof NoSuchFileException) {
-            text = " does not exist. Check the path";
-        } else if (cause instanceof AccessDeniedException) {
-            text = " cannot be read: permission denied. Run the command as the file's owner";
-        } else {
-            text = " cannot be read: " + cause.getMessage();
-        }
+        String text = switch (cause) {
+            case NoSuchFileException _ -> " does not exist. Check the path";
+            case AccessDeniedException _ -> " cannot be read: permission denied. Run the command as the file's owner";
+            default -> " cannot be read: " + cause.getMessage();
+        };
         return new OperatorNeededException(path + text, cause);
     }
 
@@ -198,7 +195,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
 
     /** Parses a byte range as AOF commands. */
     public CommandStream commands(long from, long to) {
-        return commands(from, to, offset -> {});
+        return commands(from, to, _ -> {});
     }
 
     interface ReadListener {
@@ -296,7 +293,7 @@ public final class DataFile implements SnapshotBytes, AutoCloseable {
         /** GZIPInputStream looks for a further gzip member only if this is not 0. */
         @Override
         public int available() throws IOException {
-            return (int) Math.min(CHUNK_BYTES, Math.max(0, channel.size() - filePosition));
+            return Math.clamp(channel.size() - filePosition, 0, CHUNK_BYTES);
         }
     }
 }

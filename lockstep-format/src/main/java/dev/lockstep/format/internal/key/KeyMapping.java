@@ -212,7 +212,7 @@ public final class KeyMapping {
      * that out.
      */
     public boolean mayConflict() {
-        return !prefixes.isEmpty() && prefixes.get(prefixes.size() - 1).from().length > 0;
+        return !prefixes.isEmpty() && prefixes.getLast().from().length > 0;
     }
 
     /** Whether the same rule, or none, applies to all keys that start with this prefix. */

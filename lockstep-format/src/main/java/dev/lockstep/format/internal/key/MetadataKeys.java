@@ -71,10 +71,6 @@ public record MetadataKeys(String name) {
         return checkpointKey(0) + ":members";
     }
 
-
-
-
-
     /** The hash of completed cut-overs, shared by all copies. It keeps a restarted copy from overwriting the target. */
     public static String cutOverMarksKey() {
         return CutOverMarks.KEY;
@@ -84,7 +80,6 @@ public record MetadataKeys(String name) {
     public String drainRequestKey() {
         return checkpointKey(0) + ":drain";
     }
-
 
     /** The hash with the report of a promotion. */
     public String promotionKey() {

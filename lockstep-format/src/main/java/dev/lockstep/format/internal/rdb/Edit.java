@@ -7,7 +7,7 @@ import java.util.List;
 /** The replacement of a range of bytes. */
 record Edit(long from, long to, Replacement replacement) {
 
-    static final Replacement NOTHING = out -> {};
+    static final Replacement NOTHING = _ -> {};
 
     /** Writes the new bytes. It may be called more than once. */
     interface Replacement {

@@ -163,7 +163,7 @@ public final class BackupArchive implements AutoCloseable {
      */
     private void renameOpenMomentFile(BackupFolder existing) throws IOException {
         List<MomentFile> momentFiles = existing.metadata().periodicMomentFiles;
-        MomentFile openFile = momentFiles.isEmpty() ? null : momentFiles.get(momentFiles.size() - 1);
+        MomentFile openFile = momentFiles.isEmpty() ? null : momentFiles.getLast();
         // The header lists only closed moment files, so an unlisted last file counts as open.
         if (openFile != null
                 && !openFile.id().isFormat1()

@@ -122,7 +122,7 @@ public final class BackupRun {
     }
 
     private RunFile lastFile() {
-        return files.get(files.size() - 1);
+        return files.getLast();
     }
 
     /**

@@ -57,7 +57,7 @@ final class KeySample {
         VerifiedServerData data = new VerifiedServerData(
                 new ServerFiles(run.folder(), run.filesUpTo(offset, (file, damage) -> {}), null));
         try {
-            data.verify(bytes -> {});
+            data.verify(_ -> {});
             return data;
         } catch (InterruptedException | RuntimeException e) {
             data.close();

@@ -175,7 +175,7 @@ record MomentFile(
         }
 
         RecordedMoment last() {
-            return moments.get(moments.size() - 1);
+            return moments.getLast();
         }
 
         void parseLine(String rawLine) {

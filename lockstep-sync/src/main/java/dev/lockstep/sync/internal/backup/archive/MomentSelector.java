@@ -223,8 +223,8 @@ public final class MomentSelector {
                 moments.forEach(moment -> nearbyTimes.add(moment.time()));
                 // A damaged line has ended the file's readable moments before the requested time.
                 if (moments.isEmpty()
-                        || (time.isAfter(nearbyTimes.get(nearbyTimes.size() - 1))
-                                && moments.get(moments.size() - 1)
+                        || (time.isAfter(nearbyTimes.getLast())
+                                && moments.getLast()
                                         .time()
                                         .isBefore(covering.last().time()))) {
                     throw missingMoment(

@@ -129,7 +129,7 @@ public final class ReplacementDetector {
             MomentLog.addNamed(
                     backup.folder(),
                     name,
-                    moments.get(moments.size() - 1),
+                    moments.getLast(),
                     new RecordedIncident(
                             replacedAt, "A server with other keys has replaced the source", true, LossCandidate.LAST));
             // The process may end before it next updates the marker.

@@ -114,9 +114,7 @@ public final class Retention {
         List<Timeline.Segment> replaced = beforeReplacements(timeline);
         return Stream.concat(
                         Stream.of(Precision.values()).flatMap(precision -> largestLoss(timeline, precision).stream()),
-                        replaced.isEmpty()
-                                ? Stream.empty()
-                                : Stream.of(replaced.get(0), replaced.get(replaced.size() - 1)))
+                        replaced.isEmpty() ? Stream.empty() : Stream.of(replaced.get(0), replaced.getLast()))
                 .flatMap(segment -> Stream.concat(Stream.of(segment), timeline.candidatesOfSameLoss(segment).stream()))
                 .distinct()
                 .toList();
@@ -154,7 +152,7 @@ public final class Retention {
                 .map(segment -> segment.last().time())
                 .toList();
         boolean isWithinAnHour =
-                times.size() > 1 && times.get(0).plus(Duration.ofHours(1)).isAfter(times.get(times.size() - 1));
+                times.size() > 1 && times.get(0).plus(Duration.ofHours(1)).isAfter(times.getLast());
         return isWithinAnHour ? Precision.MINUTES : Precision.HOURS;
     }
 

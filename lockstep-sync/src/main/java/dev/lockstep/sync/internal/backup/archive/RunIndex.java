@@ -167,7 +167,7 @@ record RunIndex(
                 }
                 files.add(file);
             }
-            RunFile last = files.get(files.size() - 1);
+            RunFile last = files.getLast();
             // The end line and the manifest are written separately, so they may disagree.
             boolean refersToLastFile = ChecksummedText.parseNumber(endFields[3]) == last.number();
             boolean offsetsMatch =
@@ -205,7 +205,7 @@ record RunIndex(
     }
 
     String lastReplicationId() {
-        return lineage.get(lineage.size() - 1).replicationId();
+        return lineage.getLast().replicationId();
     }
 
     boolean hasReplicationId(String replicationId) {

@@ -197,12 +197,11 @@ public final class RunWriter implements AutoCloseable {
     public static RunWriter resume(Path folder, FileId sessionId) throws IOException {
         List<Path> indexes = RunIndex.listIndexFiles(folder);
         // The writer does not use the run's shard number and ID, so they are placeholders.
-        return new RunWriter(
-                new BackupRun(0, sessionId, RunIndex.read(indexes.get(indexes.size() - 1)), true, Set.of()), sessionId);
+        return new RunWriter(new BackupRun(0, sessionId, RunIndex.read(indexes.getLast()), true, Set.of()), sessionId);
     }
 
     private RunFile lastFile() {
-        return files.get(files.size() - 1);
+        return files.getLast();
     }
 
     private Path indexPath() {
@@ -250,12 +249,12 @@ public final class RunWriter implements AutoCloseable {
 
     /** The position at which replication must resume. */
     public StreamStart endPosition() {
-        return new StreamStart(lineage.get(lineage.size() - 1).replicationId(), offset, database);
+        return new StreamStart(lineage.getLast().replicationId(), offset, database);
     }
 
     /** Sets the replication ID that applies from the current offset on. */
     public void setReplicationId(String replicationId) {
-        if (!replicationId.equals(lineage.get(lineage.size() - 1).replicationId())) {
+        if (!replicationId.equals(lineage.getLast().replicationId())) {
             lineage.add(new Position(replicationId, offset));
             isIndexStale = true;
         }

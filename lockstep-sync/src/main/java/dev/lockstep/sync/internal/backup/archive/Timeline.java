@@ -117,8 +117,7 @@ final class Timeline {
             MomentFile file, RecordedMoment first, RecordedMoment last, List<BackupRun> requiredRuns) {
         String gapReason = null;
         if (!periodicSegments.isEmpty()) {
-            Instant previousTime =
-                    periodicSegments.get(periodicSegments.size() - 1).last.time();
+            Instant previousTime = periodicSegments.getLast().last.time();
             boolean exceedsThreshold = first.time().isAfter(previousTime.plus(MomentLimits.READER_GAP_THRESHOLD));
             gapReason = pendingGapReason == null && exceedsThreshold
                     ? "nothing was recorded in that period"
@@ -183,9 +182,7 @@ final class Timeline {
     }
 
     Optional<Segment> lastPeriodic() {
-        return periodicSegments.isEmpty()
-                ? Optional.empty()
-                : Optional.of(periodicSegments.get(periodicSegments.size() - 1));
+        return periodicSegments.isEmpty() ? Optional.empty() : Optional.of(periodicSegments.getLast());
     }
 
     /**

@@ -45,7 +45,7 @@ final class UnreadableSnapshot {
 
     private static Optional<String> findProblem(Path snapshot) throws InterruptedException {
         try (VerifiedServerData data = new VerifiedServerData(ServerFiles.ofFile(snapshot))) {
-            data.verify(bytes -> {});
+            data.verify(_ -> {});
             return Optional.ofNullable(data.damage()).map(Damage::toString);
         } catch (OperatorNeededException e) {
             return Optional.of(e.reason());

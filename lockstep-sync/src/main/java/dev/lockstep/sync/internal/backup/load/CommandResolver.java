@@ -83,7 +83,7 @@ final class CommandResolver {
         }
         List<byte[]> keys =
                 target.callOrError(args.prefixedWith("COMMAND", "GETKEYS")).bulks();
-        if (keys.size() == 1 && Arrays.equals(keys.get(0), args.bytes(1))) {
+        if (keys.size() == 1 && Arrays.equals(keys.getFirst(), args.bytes(1))) {
             firstArgumentIsKey.add(signature);
         }
         return keys;

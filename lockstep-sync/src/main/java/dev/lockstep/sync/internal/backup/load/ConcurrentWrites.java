@@ -15,7 +15,7 @@ final class ConcurrentWrites implements TargetKeyScan.PageHandler {
     @Override
     public void onPage(TargetNode primary, int database, List<byte[]> keys) {
         if (count == 0 && !keys.isEmpty()) {
-            example = "'" + KeyText.abbreviate(keys.get(0)) + "' (database " + database + ")";
+            example = "'" + KeyText.abbreviate(keys.getFirst()) + "' (database " + database + ")";
         }
         count += keys.size();
     }

@@ -68,7 +68,7 @@ final class DatabaseGenerations {
     }
 
     private int currentGeneration(int database) {
-        return generationByDatabase.computeIfAbsent(database, unused -> generationFor(database, lastFlushAll));
+        return generationByDatabase.computeIfAbsent(database, _ -> generationFor(database, lastFlushAll));
     }
 
     private int generationFor(int database, int flushOrdinal) {

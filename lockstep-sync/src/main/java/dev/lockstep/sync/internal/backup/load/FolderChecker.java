@@ -91,7 +91,7 @@ public final class FolderChecker {
         try (VerifiedServerData data = new VerifiedServerData(server)) {
             data.verify(reporter::advance);
             data.warnings().forEach(reporter::warn);
-            String loadError = new OfflineCheck(reporter::warn).findLoadError(data, ignored -> reporter.advance(0));
+            String loadError = new OfflineCheck(reporter::warn).findLoadError(data, _ -> reporter.advance(0));
             Damage fileDamage = data.damage();
             if (Files.exists(server.name())) { // a running backup may have deleted expired files meanwhile
                 if (fileDamage != null) {

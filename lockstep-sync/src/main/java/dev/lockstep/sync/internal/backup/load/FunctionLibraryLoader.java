@@ -96,12 +96,12 @@ final class FunctionLibraryLoader {
                 : findRestoreError(primaries, replacesAll ? Map.of() : targetLibraries, librariesToLoad);
         // If the shards' libraries conflict with each other, fall back to the first shard's.
         if (error != null
-                && !librariesToLoad.keySet().equals(librariesByServer.get(0).keySet())
-                && findRestoreError(primaries, replacesAll ? Map.of() : targetLibraries, librariesByServer.get(0))
+                && !librariesToLoad.keySet().equals(librariesByServer.getFirst().keySet())
+                && findRestoreError(primaries, replacesAll ? Map.of() : targetLibraries, librariesByServer.getFirst())
                         == null) {
             warn("The shards had conflicting function libraries (" + error
                     + "). Only the first shard's libraries are loaded");
-            librariesToLoad = librariesByServer.get(0);
+            librariesToLoad = librariesByServer.getFirst();
             error = null;
         }
         // Keep only the libraries that the files lack. Then decide: an error is fatal unless there is nothing to load.

@@ -62,7 +62,7 @@ final class KeptKeyReporter implements TargetKeyScan.PageHandler {
         List<Reply> replies = primary.connection().callAll(queries);
         for (int i = 0; i < keys.size(); i++) {
             String type = typeOf(replies.get(2 * i), replies.get(2 * i + 1));
-            Group group = byType.computeIfAbsent(type, absent -> new Group());
+            Group group = byType.computeIfAbsent(type, _ -> new Group());
             if (group.count++ < NAMES_PER_TYPE) {
                 group.names.add("'" + KeyText.abbreviate(keys.get(i)) + "'"
                         + (database == 0 ? "" : " (database " + database + ")"));

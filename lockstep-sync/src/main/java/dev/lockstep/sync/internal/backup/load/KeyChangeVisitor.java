@@ -12,6 +12,7 @@ import dev.lockstep.format.internal.file.VerifiedFile;
 import dev.lockstep.format.internal.file.VerifiedServerData;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.transfer.apply.SnapshotInspector;
+import dev.lockstep.sync.internal.transfer.target.Databases;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.function.IntFunction;
@@ -29,8 +30,7 @@ interface KeyChangeVisitor {
 
     default void onDelete(DatabaseKey key) {}
 
-    /** @param database -1 for all */
-    default void onFlush(int database) {}
+    default void onFlush(Databases databases) {}
 
     default void visitFiles(VerifiedServerData server, CommandResolver resolver, ProgressSink progress)
             throws RetryLaterException, InterruptedException {
@@ -76,8 +76,8 @@ interface KeyChangeVisitor {
     default void onKnownCommand(ReplicatedCommand command, int database, RespCommand args) {
         IntFunction<DatabaseKey> keyAt = index -> DatabaseKey.of(database, args.bytes(index));
         switch (command) {
-            case FLUSHALL -> onFlush(-1);
-            case FLUSHDB -> onFlush(database);
+            case FLUSHALL -> onFlush(Databases.ALL);
+            case FLUSHDB -> onFlush(new Databases.Only(database));
             case DEL, UNLINK, GETDEL, DELEX, DELIFEQ ->
                 Arrays.stream(command.keyPositions().indexesIn(args))
                         .mapToObj(keyAt)

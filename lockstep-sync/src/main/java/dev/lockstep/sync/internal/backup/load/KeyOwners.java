@@ -5,6 +5,7 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 import dev.lockstep.format.internal.file.VerifiedServerData;
 import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.KeyHashSet;
+import dev.lockstep.sync.internal.transfer.target.Databases;
 import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
@@ -100,7 +101,7 @@ final class KeyOwners {
         public void onWrite(DatabaseKey key) {
             if (!key.isMetadataKey() && targetAccess.selection().selectsSourceKey(key)) {
                 byDatabase
-                        .computeIfAbsent(key.database(), ignored -> KeyHashes.newSet())
+                        .computeIfAbsent(key.database(), _ -> KeyHashes.newSet())
                         .add(key.database(), key.name());
             }
         }
@@ -114,8 +115,8 @@ final class KeyOwners {
         }
 
         @Override
-        public void onFlush(int database) {
-            byDatabase.keySet().removeIf(number -> database < 0 || number == database);
+        public void onFlush(Databases databases) {
+            byDatabase.keySet().removeIf(databases::contains);
         }
 
         boolean contains(DatabaseKey key) {

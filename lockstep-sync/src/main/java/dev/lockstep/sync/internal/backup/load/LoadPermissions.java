@@ -31,7 +31,6 @@ final class LoadPermissions {
     private static final int MAX_ARG_BYTES = 4 << 10;
     private static final RespCommand MULTI = RespCommand.of("MULTI");
 
-
     private final TargetAccess targetAccess;
     private final Consumer<String> warnings;
     private final Map<TargetNode, NodePermissions> nodes = new HashMap<>();
@@ -67,7 +66,7 @@ final class LoadPermissions {
     /** Whether no primary is known to refuse a command. */
     boolean isPermitted(String... args) throws RetryLaterException, InterruptedException {
         for (NodePermissions node : nodes.values()) {
-            if (node.findRefusals(List.of(RespCommand.of(args))).get(0) != null) {
+            if (node.findRefusals(List.of(RespCommand.of(args))).getFirst() != null) {
                 return false;
             }
         }
@@ -165,26 +164,27 @@ final class LoadPermissions {
         }
 
         /** The node's error for each command. An element is null if the command is permitted, or if probing is impossible. */
-List<@Nullable String> findRefusals(List<RespCommand> commands) throws RetryLaterException, InterruptedException {
-List<Reply> replies = probe(commands);
-if (replies.isEmpty()) {
-warnings.accept("Cannot check whether " + primary.address()
-+ " permits the commands that the load uses. This check requires +multi +exec");
-}
-List<@Nullable String> refusals = new ArrayList<>();
-for (int i = 0; i < commands.size(); i++) {
-refusals.add(replies.isEmpty() ? null : PermissionProbe.refusalIn(replies.get(i)));
-}
-return refusals;
-}
+        List<@Nullable String> findRefusals(List<RespCommand> commands)
+                throws RetryLaterException, InterruptedException {
+            List<Reply> replies = probe(commands);
+            if (replies.isEmpty()) {
+                warnings.accept("Cannot check whether " + primary.address()
+                        + " permits the commands that the load uses. This check requires +multi +exec");
+            }
+            List<@Nullable String> refusals = new ArrayList<>();
+            for (int i = 0; i < commands.size(); i++) {
+                refusals.add(replies.isEmpty() ? null : PermissionProbe.refusalIn(replies.get(i)));
+            }
+            return refusals;
+        }
 
-private List<Reply> probe(List<RespCommand> commands) throws RetryLaterException, InterruptedException {
-if (transactionRefusal != null) {
-return user == null ? List.of() : new PermissionProbe(primary.connection()).dryRunAll(user, commands);
-}
-try (TargetNode separate = targetAccess.connectExtra(primary)) {
-return new PermissionProbe(separate.connection()).queueAll(commands);
-}
-}
-}
+        private List<Reply> probe(List<RespCommand> commands) throws RetryLaterException, InterruptedException {
+            if (transactionRefusal != null) {
+                return user == null ? List.of() : new PermissionProbe(primary.connection()).dryRunAll(user, commands);
+            }
+            try (TargetNode separate = targetAccess.connectExtra(primary)) {
+                return new PermissionProbe(separate.connection()).queueAll(commands);
+            }
+        }
+    }
 }

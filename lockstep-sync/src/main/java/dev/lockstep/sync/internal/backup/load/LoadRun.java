@@ -191,7 +191,7 @@ public final class LoadRun {
             throws RetryLaterException, InterruptedException {
         try (TargetNodes primaries = targetAccess.connect()) {
             if (loader.hasWrittenFinalNames()) {
-                loader.removeSelected(primaries, bytes -> {});
+                loader.removeSelected(primaries, _ -> {});
             }
             unfinishedMarker.clear(primaries);
         }
@@ -213,7 +213,7 @@ public final class LoadRun {
             TargetLoader loader, UnfinishedLoadMarker unfinishedMarker, TargetAccess targetAccess) {
         try (TargetNodes primaries = targetAccess.connect()) {
             ReplicaWait.removeMarkers(primaries);
-            loader.removeLeftovers(primaries, bytes -> {});
+            loader.removeLeftovers(primaries, _ -> {});
             if (!loader.hasWrittenFinalNames() && !unfinishedMarker.existedAtStart()) {
                 unfinishedMarker.clear(primaries);
             }

@@ -291,7 +291,7 @@ final class MissingKeys {
                     .map(name -> DatabaseKey.of(database, name))
                     .toList();
             keys.forEach(this::onWrite);
-            keys.stream().skip(1).forEach(key -> addDependency(key, keys.get(0), true));
+            keys.stream().skip(1).forEach(key -> addDependency(key, keys.getFirst(), true));
         }
 
         @Override

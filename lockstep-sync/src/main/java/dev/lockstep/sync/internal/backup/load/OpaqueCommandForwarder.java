@@ -112,7 +112,7 @@ final class OpaqueCommandForwarder {
         // Find the key arguments by value. If the only key is the first argument, the others are not searched. More
         // matches than keys are ambiguous.
         int[] keyIndexes = IntStream.range(
-                        1, keys.size() == 1 && Arrays.equals(keys.get(0), args.bytes(1)) ? 2 : args.argCount())
+                        1, keys.size() == 1 && Arrays.equals(keys.getFirst(), args.bytes(1)) ? 2 : args.argCount())
                 .filter(index -> keys.stream().anyMatch(key -> Arrays.equals(key, args.bytes(index))))
                 .toArray();
         if (keyIndexes.length != keys.size()) {

@@ -52,7 +52,7 @@ final class ParallelRunner {
     static ParallelRunner forHeap(long heapBytes, long maxCommandBytes) {
         long threadsByHeap = heapBytes / (HEAP_BYTES_PER_THREAD + HEAP_PER_COMMAND_BYTE * maxCommandBytes);
         return new ParallelRunner(
-                (int) Math.max(1, Math.min(threadsByHeap, Runtime.getRuntime().availableProcessors())));
+                Math.clamp(threadsByHeap, 1, Runtime.getRuntime().availableProcessors()));
     }
 
     /** Whether so many items get more than one thread. */
@@ -123,18 +123,13 @@ final class ParallelRunner {
         void start(String name, Job<T> job) {
             Iterable<T> assigned = () ->
                     Stream.generate(remaining::poll).takeWhile(Objects::nonNull).iterator();
-            Thread thread = new Thread(
-                    () -> {
-                        try {
-                            job.run(assigned, this);
-                        } catch (RetryLaterException | InterruptedException | RuntimeException | Error e) {
-                            failure.compareAndSet(null, e);
-                        }
-                    },
-                    name);
-            thread.setDaemon(true);
-            thread.start();
-            threads.add(thread);
+            threads.add(Thread.ofPlatform().daemon().name(name).start(() -> {
+                try {
+                    job.run(assigned, this);
+                } catch (RetryLaterException | InterruptedException | RuntimeException | Error e) {
+                    failure.compareAndSet(null, e);
+                }
+            }));
         }
 
         @Override
@@ -159,15 +154,12 @@ final class ParallelRunner {
         }
 
         private void throwIfFailed() throws RetryLaterException, InterruptedException {
-            Throwable cause = failure.get();
-            if (cause instanceof RetryLaterException e) {
-                throw e;
-            } else if (cause instanceof InterruptedException e) {
-                throw e;
-            } else if (cause instanceof RuntimeException e) {
-                throw e;
-            } else if (cause instanceof Error e) {
-                throw e;
+            switch (failure.get()) {
+                case RetryLaterException e -> throw e;
+                case InterruptedException e -> throw e;
+                case RuntimeException e -> throw e;
+                case Error e -> throw e;
+                case null, default -> {}
             }
         }
 

@@ -38,7 +38,7 @@ final class ReplayFilter {
         ReplicatedCommand command = ReplicatedCommand.of(args);
         if (command == null) {
             List<byte[]> keys = resolver.keysOf(args);
-            return keys.isEmpty() || replays(DatabaseKey.of(database, keys.get(0))) ? args : null;
+            return keys.isEmpty() || replays(DatabaseKey.of(database, keys.getFirst())) ? args : null;
         }
         generations.apply(command, database, args);
         int[] keyIndexes = command.keyPositions().indexesOrEmpty(args);

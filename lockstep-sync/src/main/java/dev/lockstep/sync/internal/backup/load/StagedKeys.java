@@ -9,6 +9,7 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.key.SlotSets;
 import dev.lockstep.format.internal.key.Staging;
 import dev.lockstep.sync.internal.transfer.server.Reply;
+import dev.lockstep.sync.internal.transfer.target.Databases;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
@@ -22,7 +23,7 @@ import java.util.function.Predicate;
  *
  * <p>A staged name contains the key's final name and a kind: MISSING for a key that is published at the end of the load, SHARED for a key
  * in a slot that several source shards have keys in, PART for a temporary key found in the files, and SWAPPED during
- * {@link #swapDatabases}. A database of -1 stands for all databases.
+ * {@link #swapDatabases}.
  */
 final class StagedKeys {
 
@@ -45,7 +46,7 @@ final class StagedKeys {
 
     boolean anyExist() throws RetryLaterException, InterruptedException {
         boolean[] found = {false};
-        forEachStagedKey(-1, kind -> true, (database, stagedName, finalName) -> {
+        forEachStagedKey(Databases.ALL, kind -> true, (database, stagedName, finalName) -> {
             found[0] = true;
             return List.of();
         });
@@ -57,7 +58,7 @@ final class StagedKeys {
      */
     long removeAll() throws RetryLaterException, InterruptedException {
         long[] removed = {0};
-        forEachStagedKey(-1, kind -> true, (database, stagedName, finalName) -> {
+        forEachStagedKey(Databases.ALL, kind -> true, (database, stagedName, finalName) -> {
             removed[0]++;
             return List.of(unlink(stagedName));
         });
@@ -72,7 +73,7 @@ final class StagedKeys {
      */
     void finishShard(Predicate<byte[]> otherShardWins) throws RetryLaterException, InterruptedException {
         forEachStagedKey(
-                -1,
+                Databases.ALL,
                 kind -> kind == Staging.Kind.SHARED || kind == Staging.Kind.PART,
                 (database, stagedName, finalName) -> {
                     if (Staging.kindOf(stagedName) == Staging.Kind.PART || Staging.kindOf(finalName) != null) {
@@ -98,7 +99,7 @@ final class StagedKeys {
         // If the final name is itself a staged name, the key is a leftover of an earlier load into the source, and is
         // dropped.
         forEachStagedKey(
-                -1,
+                Databases.ALL,
                 kind -> kind == Staging.Kind.MISSING,
                 (database, stagedName, finalName) ->
                         Staging.kindOf(finalName) == null && wasMissing.test(DatabaseKey.of(database, finalName))
@@ -110,7 +111,7 @@ final class StagedKeys {
     /** Gives each MISSING key its final name, in place of any key that a client has created meanwhile. */
     void publishOverwriting() throws RetryLaterException, InterruptedException {
         forEachStagedKey(
-                -1,
+                Databases.ALL,
                 kind -> kind == Staging.Kind.MISSING,
                 (database, stagedName, finalName) -> List.of(
                         Staging.kindOf(finalName) == null
@@ -123,16 +124,17 @@ final class StagedKeys {
      * second's.
      */
     void swapDatabases(int first, int second) throws RetryLaterException, InterruptedException {
-        forEachStagedKey(first, kind -> kind == Staging.Kind.MISSING, (database, stagedName, finalName) -> {
-            byte[] swapName = staging.stagedName(Staging.Kind.SWAPPED, finalName);
-            return List.of(RespCommand.of(ascii("RENAME"), stagedName, swapName), move(swapName, second));
-        });
         forEachStagedKey(
-                second,
+                new Databases.Only(first), kind -> kind == Staging.Kind.MISSING, (database, stagedName, finalName) -> {
+                    byte[] swapName = staging.stagedName(Staging.Kind.SWAPPED, finalName);
+                    return List.of(RespCommand.of(ascii("RENAME"), stagedName, swapName), move(swapName, second));
+                });
+        forEachStagedKey(
+                new Databases.Only(second),
                 kind -> kind == Staging.Kind.MISSING,
                 (database, stagedName, finalName) -> List.of(move(stagedName, first)));
         forEachStagedKey(
-                second,
+                new Databases.Only(second),
                 kind -> kind == Staging.Kind.SWAPPED,
                 (database, stagedName, finalName) -> List.of(RespCommand.of(
                         ascii("RENAME"), stagedName, staging.stagedName(Staging.Kind.MISSING, finalName))));
@@ -146,23 +148,22 @@ final class StagedKeys {
         return RespCommand.of(ascii("UNLINK"), stagedName);
     }
 
-    private void forEachStagedKey(int onlyDatabase, Predicate<Staging.Kind> kinds, KeyAction action)
+    private void forEachStagedKey(Databases databases, Predicate<Staging.Kind> kinds, KeyAction action)
             throws RetryLaterException, InterruptedException {
-        forEachStagedKey(onlyDatabase, kinds, action, (primary, database, keys) -> {});
+        forEachStagedKey(databases, kinds, action, (primary, database, keys) -> {});
     }
 
     /**
-     * @param onlyDatabase -1 for all databases
      * @param occupied receives the names for which RENAMENX found an existing key
      */
     private void forEachStagedKey(
-            int onlyDatabase, Predicate<Staging.Kind> kinds, KeyAction action, TargetKeyScan.PageHandler occupied)
+            Databases databases, Predicate<Staging.Kind> kinds, KeyAction action, TargetKeyScan.PageHandler occupied)
             throws RetryLaterException, InterruptedException {
         TargetKeyScan scan = new TargetKeyScan(
                 primaries,
                 SlotSets.all(),
                 KeySelection.ALL,
-                onlyDatabase,
+                databases,
                 /* onlyExpiring= */ false,
                 (primary, database, keys) -> {
                     List<RespCommand> commands = new ArrayList<>();

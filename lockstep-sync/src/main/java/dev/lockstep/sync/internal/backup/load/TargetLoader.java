@@ -14,6 +14,7 @@ import dev.lockstep.sync.internal.backup.memory.TargetMemory;
 import dev.lockstep.sync.internal.transfer.apply.LargeValueWriter;
 import dev.lockstep.sync.internal.transfer.server.Clocks;
 import dev.lockstep.sync.internal.transfer.state.CopyOptions;
+import dev.lockstep.sync.internal.transfer.target.Databases;
 import dev.lockstep.sync.internal.transfer.target.KeyHashes;
 import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
@@ -295,7 +296,6 @@ final class TargetLoader {
                 new MemoryEstimator(
                         memory,
                         primaries,
-                        targetAccess,
                         clocks,
                         heapBytes,
                         hasCommands,
@@ -449,8 +449,9 @@ final class TargetLoader {
                 progress,
                 (assigned, nodes, sink) -> {
                     for (BitSet slots : assigned) {
-                        // Delete in all databases (-1), and spare no slot.
-                        sink.runScan(new TargetSweep(nodes, slots, options.selection).deletionScan(-1, slot -> false));
+
+                        sink.runScan(new TargetSweep(nodes, slots, options.selection)
+                                .deletionScan(Databases.ALL, _ -> false));
                     }
                 });
     }

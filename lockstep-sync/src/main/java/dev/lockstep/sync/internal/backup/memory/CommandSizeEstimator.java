@@ -111,7 +111,8 @@ final class CommandSizeEstimator {
      *
      * @param family the data type that the command creates; null for a command that creates no key, which a full server still accepts
      */
-    private void update(int database, byte[] key, @Nullable Family family, BiConsumer<KeySize, SimulatedServer> change) {
+    private void update(
+            int database, byte[] key, @Nullable Family family, BiConsumer<KeySize, SimulatedServer> change) {
         SimulatedServer server = serverForKey.apply(key);
         if (server == null) {
             return;
@@ -233,7 +234,8 @@ final class CommandSizeEstimator {
      * Applies a command on one key. On a {@code KeySize}, {@code add} appends an element, {@code put} adds or replaces a named member,
      * {@code removeAny} removes a number of unidentified elements, and {@code removeUnknownCount} makes all elements uncertain.
      */
-    private static void applySingleKey(ReplicatedCommand command, RespCommand args, KeySize size, SimulatedServer server) {
+    private static void applySingleKey(
+            ReplicatedCommand command, RespCommand args, KeySize size, SimulatedServer server) {
         int count = args.argCount();
         // How many members of the collection may still be remembered individually, to tell updates from additions.
         long maxTracked = server.freeMembers();

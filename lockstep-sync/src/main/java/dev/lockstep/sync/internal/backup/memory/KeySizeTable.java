@@ -63,11 +63,13 @@ final class KeySizeTable {
     }
 
     /** Null for a key that does not exist, or is not in the sample. */
-    @Nullable Entry get(int database, byte[] name) {
+    @Nullable
+    Entry get(int database, byte[] name) {
         return entriesByHash.get(hashOf(database, name));
     }
 
-    @Nullable Entry remove(int database, byte[] name) {
+    @Nullable
+    Entry remove(int database, byte[] name) {
         long hash = hashOf(database, name);
         Entry entry = entriesByHash.remove(hash);
         if (entry != null) {

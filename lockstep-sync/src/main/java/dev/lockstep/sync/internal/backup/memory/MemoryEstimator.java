@@ -7,7 +7,6 @@ import dev.lockstep.format.internal.key.DatabaseKey;
 import dev.lockstep.format.internal.rdb.ConvertedValue;
 import dev.lockstep.format.internal.rdb.RdbType;
 import dev.lockstep.sync.internal.transfer.server.Clocks;
-import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.KeySlot;
@@ -60,7 +59,6 @@ public final class MemoryEstimator {
     public MemoryEstimator(
             TargetMemory memory,
             TargetNodes primaries,
-            TargetAccess targetAccess,
             Clocks clocks,
             long maxHeapBytes,
             boolean hasCommands,
@@ -72,7 +70,7 @@ public final class MemoryEstimator {
         this.newServer = layout ->
                 new SimulatedServer(layout, maxHeapBytes / primaries.all().size(), survivesLoad);
         this.commandSizes = new CommandSizeEstimator(
-                key -> serverOf(primaries.isSharded() ? KeySlot.of(key) : 0, true), targetAccess.format());
+                key -> serverOf(primaries.isSharded() ? KeySlot.of(key) : 0, true), primaries.format());
     }
 
     /**
@@ -84,7 +82,7 @@ public final class MemoryEstimator {
         LimitedNode node = memory.limitedNodes().get(address);
         return node == null || (mayExpire && node.evictsExpiring())
                 ? null
-                : servers.computeIfAbsent(address, absent -> newServer.apply(node.layout()));
+                : servers.computeIfAbsent(address, _ -> newServer.apply(node.layout()));
     }
 
     /**
@@ -143,9 +141,9 @@ public final class MemoryEstimator {
             return;
         }
         if (command.argEquals(0, "FLUSHALL")) {
-servers.values().forEach(SimulatedServer::flushAll);
-} else if (command.argEquals(0, "FLUSHDB")) {
-servers.values().forEach(server -> server.flush(database));
+            servers.values().forEach(SimulatedServer::flushAll);
+        } else if (command.argEquals(0, "FLUSHDB")) {
+            servers.values().forEach(server -> server.flush(database));
         } else if (command.argEquals(0, "SWAPDB") || command.argEquals(0, "EVAL")) {
             forgetAll();
         } else {

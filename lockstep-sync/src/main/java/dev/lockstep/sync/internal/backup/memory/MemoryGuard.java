@@ -107,8 +107,7 @@ public final class MemoryGuard implements WriteAdmission {
      * server.
      */
     static long reserveBytesFor(long maxBytes, long freeBytes) {
-        return Math.max(
-                0, Math.min(freeBytes / 2, Math.max(MIN_RESERVE_BYTES, Math.min(MAX_RESERVE_BYTES, maxBytes / 100))));
+        return Math.max(0, Math.min(freeBytes / 2, Math.clamp(maxBytes / 100, MIN_RESERVE_BYTES, MAX_RESERVE_BYTES)));
     }
 
     @Override

@@ -69,7 +69,6 @@ final class SimulatedServer {
         recordPeak(0, bufferBytes + bufferBytes / 4);
     }
 
-
     private void recordPeak(long minBufferBytes, long estimatedBufferBytes) {
         minPeakBytes = Math.max(minPeakBytes, keys.minBytes() + minBufferBytes);
         estimatedPeakBytes = Math.max(estimatedPeakBytes, keys.loadingBytes() + forgottenBytes + estimatedBufferBytes);
@@ -85,7 +84,8 @@ final class SimulatedServer {
         return entry == null ? 0 : entry.estimatedBytes();
     }
 
-    @Nullable KeySize remove(int database, byte[] name) {
+    @Nullable
+    KeySize remove(int database, byte[] name) {
         KeySizeTable.Entry entry = keys.remove(database, name);
         return entry == null ? null : entry.size();
     }
@@ -98,7 +98,10 @@ final class SimulatedServer {
         long stagedPrefixBytes = layout.keyBytes(name.length, size.expires) - keyBytes;
         long minBytes = survives && size.surelyExists() ? keyBytes + size.minBytes() : 0;
         long bytes = keyBytes + keyBytes / 4 + size.estimatedBytes();
-        keys.put(name, new KeySizeTable.Entry(size, database, minBytes, bytes, bytes + stagedPrefixBytes, survives ? bytes : 0));
+        keys.put(
+                name,
+                new KeySizeTable.Entry(
+                        size, database, minBytes, bytes, bytes + stagedPrefixBytes, survives ? bytes : 0));
     }
 
     void flush(int database) {
@@ -121,6 +124,11 @@ final class SimulatedServer {
 
     MemoryEstimate estimate() {
         recordPeak();
-        return new MemoryEstimate(minPeakBytes, Math.max(0, keys.minBytes()), estimatedPeakBytes, keys.finalBytes() + forgottenBytes, largestDerivedBytes);
+        return new MemoryEstimate(
+                minPeakBytes,
+                Math.max(0, keys.minBytes()),
+                estimatedPeakBytes,
+                keys.finalBytes() + forgottenBytes,
+                largestDerivedBytes);
     }
 }

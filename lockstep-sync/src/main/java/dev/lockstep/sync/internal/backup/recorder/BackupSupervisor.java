@@ -93,8 +93,8 @@ public final class BackupSupervisor {
                 .ifPresent(time -> options.listener.warning("The backup has restore points up to " + time
                         + ", which is in the future. Check the system clock. Restores still default to the most recently"
                         + " recorded restore point"));
-        Thread momentThread = new Thread(this::runMomentLoop, "lockstep-moments");
-        Thread maintenanceThread = new Thread(this::runMaintenanceLoop, "lockstep-tidy");
+        Thread momentThread = Thread.ofPlatform().name("lockstep-moments").unstarted(this::runMomentLoop);
+        Thread maintenanceThread = Thread.ofPlatform().name("lockstep-tidy").unstarted(this::runMaintenanceLoop);
         try (StalenessMonitor staleness = source.newStalenessMonitor(archive.folder())) {
             momentThread.start();
             for (long startMillis = clock.millis(); !(superviseOnce(staleness) && once); startMillis = clock.millis()) {
@@ -148,8 +148,10 @@ public final class BackupSupervisor {
         backup.force(); // a failed recorder has not closed its AOF file
         // Instant.MAX makes all pending incidents due.
         incidents.recordDueIncidents(backup, Instant.MAX, options.listener::warning);
-        boolean hasRecordedMoment = backup.latestTimeOfSession(archive.sessionId()).isPresent();
-maintenance.protect(hasRecordedMoment ? new Protection.ActiveRuns(recorders.activeRuns()) : new Protection.AllRuns());
+        boolean hasRecordedMoment =
+                backup.latestTimeOfSession(archive.sessionId()).isPresent();
+        maintenance.protect(
+                hasRecordedMoment ? new Protection.ActiveRuns(recorders.activeRuns()) : new Protection.AllRuns());
         maintenance.runOnce(uploader);
     }
 
@@ -182,7 +184,10 @@ maintenance.protect(hasRecordedMoment ? new Protection.ActiveRuns(recorders.acti
                 latest == null && startedAt.plus(MomentLimits.MAX_WRITE_DELAY).isAfter(now);
         // Nothing may be deleted while a key loss may be undetected, or the moment before it is not yet saved under a
         // name.
-        maintenance.protect(incidents.hasUnnamedLoss() || awaitsFirstMoment ? new Protection.AllRuns() : new Protection.ActiveRuns(recorders.activeRuns()));
+        maintenance.protect(
+                incidents.hasUnnamedLoss() || awaitsFirstMoment
+                        ? new Protection.AllRuns()
+                        : new Protection.ActiveRuns(recorders.activeRuns()));
         // Reset while a snapshot is pending, and also if the clock was set back.
         snapshotPendingAt =
                 recorders.haveCurrentSnapshots() && !snapshotPendingAt.isAfter(now) ? snapshotPendingAt : now;

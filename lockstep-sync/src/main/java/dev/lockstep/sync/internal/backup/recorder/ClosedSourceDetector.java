@@ -41,7 +41,8 @@ final class ClosedSourceDetector implements AutoCloseable {
                 && Duration.between(polledAt, now).abs().compareTo(INTERVAL) >= 0) {
             polledAt = now;
             try {
-                isClosed = WriteBlock.isBlocked(nodes.connectionTo(shards.get(0).name()));
+                isClosed = WriteBlock.isBlocked(
+                        nodes.connectionTo(shards.getFirst().name()));
             } catch (RetryLaterException e) {
                 nodes.close();
             } catch (OperatorNeededException e) {

@@ -30,22 +30,22 @@ final class FolderMaintenance {
     }
 
     /** The runs that must not be deleted. */
-sealed interface Protection {
-/** While the source may have lost keys, and the moment before that loss is not named yet. */
-record AllRuns() implements Protection {}
+    sealed interface Protection {
+        /** While the source may have lost keys, and the moment before that loss is not named yet. */
+        record AllRuns() implements Protection {}
 
-record ActiveRuns(Set<Path> beingWritten) implements Protection {}
-}
+        record ActiveRuns(Set<Path> beingWritten) implements Protection {}
+    }
 
-private final ShardRecorder.Context context;
+    private final ShardRecorder.Context context;
     private final MomentLog momentLog;
     private final boolean deletesExpired;
     private final DiskCheck disk;
     private volatile Protection protection = new Protection.AllRuns();
-/** Null until the source has told its time. */
+    /** Null until the source has told its time. */
     private volatile @Nullable Duration clockAhead;
     /** {@link #onSlowUpload} runs a pass in the middle of another, whose view is outdated from then on. */
-private @Nullable Pass latestPass;
+    private @Nullable Pass latestPass;
 
     private Instant uploadedUntil = Instant.EPOCH;
 
@@ -61,7 +61,9 @@ private @Nullable Pass latestPass;
     }
 
     /** Any thread may call this. */
-void protect(Protection next) { protection = next; }
+    void protect(Protection next) {
+        protection = next;
+    }
 
     /**
      * Sets how far this machine's clock is ahead of the source's. A moment expires only when it is old enough by both clocks, so nothing
@@ -125,19 +127,21 @@ void protect(Protection next) { protection = next; }
         private final Protection protectionAtStart = protection;
         private final BackupFolder backup = context.archive().read();
 
-        Pass() { latestPass = this; }
+        Pass() {
+            latestPass = this;
+        }
 
         void updateHeader() throws IOException {
             Retention.updateHeader(context.archive(), backup, cutoff, firstOpenId);
         }
 
         /** @param uploadedBefore the data before this time has been uploaded */
-void deleteExpired(Instant uploadedBefore) throws IOException {
-if (latestPass != this || !(protectionAtStart instanceof Protection.ActiveRuns(Set<Path> protectedRuns))) {
-return;
-}
-Instant safeCutoff = cutoff.isBefore(uploadedBefore) ? cutoff : uploadedBefore;
-for (Path run : Retention.deleteExpired(backup, safeCutoff, protectedRuns)) {
+        void deleteExpired(Instant uploadedBefore) throws IOException {
+            if (latestPass != this || !(protectionAtStart instanceof Protection.ActiveRuns(Set<Path> protectedRuns))) {
+                return;
+            }
+            Instant safeCutoff = cutoff.isBefore(uploadedBefore) ? cutoff : uploadedBefore;
+            for (Path run : Retention.deleteExpired(backup, safeCutoff, protectedRuns)) {
                 context.events().accept("Deleted the expired backup data in " + run);
             }
             if (safeCutoff.isBefore(cutoff)) {

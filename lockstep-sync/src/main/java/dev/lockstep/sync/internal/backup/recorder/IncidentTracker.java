@@ -220,7 +220,7 @@ final class IncidentTracker {
                     .map(RecordedMoment::keyCount)
                     .orElse(-1L);
             RecordedIncident incident = new RecordedIncident(
-                    dueFlushes.get(0).time,
+                    dueFlushes.getFirst().time,
                     dueFlushes.stream().map(Flush::description).distinct().collect(Collectors.joining(". "))
                             + describeShards(dueFlushes, beforeFlush),
                     lostMostKeys || (remainingKeys >= 0 && 2 * remainingKeys < beforeFlush.keyCount()),
@@ -228,14 +228,14 @@ final class IncidentTracker {
             String name = storeNamedMoment(
                     backup,
                     MomentLog.timestampedName(
-                            "before-" + dueFlushes.get(0).command.toLowerCase(Locale.ROOT), incident.time()),
+                            "before-" + dueFlushes.getFirst().command.toLowerCase(Locale.ROOT), incident.time()),
                     beforeFlush,
                     incident);
             warnings.accept(incident.description() + " (detected at " + incident.time() + ")"
                     + restoreAdvice(LossCandidate.LAST, name, beforeFlush) + expiryNote(backup, name));
             namedFlush = new NamedFlush(beforeFlush, incident);
         } else if (!dueFlushes.isEmpty()) {
-            warnings.accept(dueFlushes.get(0).description() + NO_MOMENT_SUFFIX);
+            warnings.accept(dueFlushes.getFirst().description() + NO_MOMENT_SUFFIX);
         }
         for (Loss loss : dueLosses) {
             if (loss.lostMostKeys() && isCleanUp(loss)) {
@@ -333,7 +333,7 @@ final class IncidentTracker {
     /** Returns null if no restorable moment precedes the flushes. */
     private static @Nullable RecordedMoment findMomentBefore(List<Flush> dueFlushes, BackupFolder backup)
             throws IOException {
-        Flush first = dueFlushes.get(0);
+        Flush first = dueFlushes.getFirst();
         RecordedMoment moment = backup.findLastMoment(
                         (candidate, runs) -> !candidate.time().isAfter(first.time)
                                 && dueFlushes.stream().allMatch(flush -> isBefore(candidate, runs, flush)))
@@ -344,7 +344,7 @@ final class IncidentTracker {
                 : new RecordedMoment(
                         first.time,
                         List.of(new RecordedMoment.ShardState(
-                                first.positionBefore, moment.shards().get(0).slots(), moment.keyCount())));
+                                first.positionBefore, moment.shards().getFirst().slots(), moment.keyCount())));
     }
 
     /**

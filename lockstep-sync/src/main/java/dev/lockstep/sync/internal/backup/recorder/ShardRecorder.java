@@ -85,7 +85,8 @@ final class ShardRecorder {
     private final BiFunction<Spool, SourceListener, PsyncSource> sourceFactory;
     private final BooleanSupplier hasSlots;
     private final PrimaryPoller poller;
-    private final Thread thread = new Thread(this::runLoop, "lockstep-recorder");
+    private final Thread thread =
+            Thread.ofPlatform().daemon().name("lockstep-recorder").unstarted(this::runLoop);
     private volatile @Nullable Path runFolder;
     private volatile boolean resuming;
     private volatile boolean stopped;
@@ -124,7 +125,6 @@ final class ShardRecorder {
         this.sourceFactory = sourceFactory;
         this.poller = poller;
         this.hasSlots = hasSlots;
-        thread.setDaemon(true);
     }
 
     ShardRecorder start() {
@@ -514,12 +514,11 @@ final class ShardRecorder {
 
     private static String describeProblem(Exception failure) {
         String text = FileText.describeWithPath(failure);
-        if (failure instanceof DamagedRunException) {
-            return "is taking a new snapshot, because " + text;
-        }
-        return failure instanceof IOException && !(failure instanceof SnapshotAbandonedException)
-                ? "cannot be written: " + text
-                : "is stalled: " + text;
+        return switch (failure) {
+            case DamagedRunException _ -> "is taking a new snapshot, because " + text;
+            case IOException _ when !(failure instanceof SnapshotAbandonedException) -> "cannot be written: " + text;
+            default -> "is stalled: " + text;
+        };
     }
 
     /** A file of the run fails its checksum, so the run cannot be continued. */

@@ -112,7 +112,7 @@ final class StoppedCopyDetector implements AutoCloseable {
         try {
             List<CopyLiveness.Writer> writers = shards.isEmpty()
                     ? List.of()
-                    : CopyLiveness.read(nodes.connectionTo(shards.get(0).name()));
+                    : CopyLiveness.read(nodes.connectionTo(shards.getFirst().name()));
             lastPollSucceeded = !shards.isEmpty();
             interval = writers.isEmpty() ? IDLE_INTERVAL : Duration.ZERO;
             refused = false;

@@ -37,8 +37,7 @@ public abstract class CopyThread {
     @SuppressWarnings("this-escape") // the thread starts only after construction
     protected CopyThread(String threadName, String subject) {
         this.subject = subject;
-        this.thread = new Thread(this::run, threadName);
-        thread.setDaemon(true);
+        this.thread = Thread.ofPlatform().daemon().name(threadName).unstarted(this::run);
     }
 
     /** Runs from connecting to the first failure, or until {@link #isStopped}. */

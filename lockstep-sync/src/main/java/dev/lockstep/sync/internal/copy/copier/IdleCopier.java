@@ -11,8 +11,9 @@ public final class IdleCopier implements SourceCopier {
 
     @Override
     public List<SyncProgress.Lane> progress() {
-        // One placeholder entry: live, with all counters at zero and no problem to report.
-        return List.of(new SyncProgress.Lane("no slots", SyncProgress.Phase.LIVE, 0, 0, 0, 0, 0, 0, 0, "", false, Message.EMPTY, false));
+        // A placeholder, so that the process counts as live.
+        return List.of(new SyncProgress.Lane(
+                "no slots", SyncProgress.Phase.LIVE, 0, 0, 0, 0, 0, 0, 0, "", false, Message.EMPTY, false));
     }
 
     @Override

@@ -91,7 +91,7 @@ final class KeyComparison {
     }
 
     private byte[] sourceName(DatabaseKey key) {
-        return targetAccess.selection().toSourceKeys(key).get(0).bytes();
+        return targetAccess.selection().toSourceKeys(key).getFirst().bytes();
     }
 
     private void countUnexpired(ServerConnection target, Set<DatabaseKey> absent)

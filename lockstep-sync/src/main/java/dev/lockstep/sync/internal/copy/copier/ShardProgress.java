@@ -239,7 +239,20 @@ public final class ShardProgress {
      * instead: those copied, and the total.
      */
     public synchronized SyncProgress.Lane toKeywiseLane(long copiedBytes, long totalBytes, long waitedMillis) {
-        return new SyncProgress.Lane(shard, phase, snapshotBytes, snapshotTotal, keys, copiedBytes, totalBytes, units, waitedMillis, problem.toString(), false, problem, false);
+        return new SyncProgress.Lane(
+                shard,
+                phase,
+                snapshotBytes,
+                snapshotTotal,
+                keys,
+                copiedBytes,
+                totalBytes,
+                units,
+                waitedMillis,
+                problem.toString(),
+                false,
+                problem,
+                false);
     }
 
     private void advance(long consistentOffset, long endOffset, long lagNanos, long nowNanos) {

@@ -17,7 +17,7 @@ public final class AddressMoveGuard {
 
     /** Checks that a client which connects now reaches the server that the copy uses. Takes a few round trips. */
     public static void requireNotMoved(ServerAccess deployment, String label) throws InterruptedException {
-        Node currentPrimary = deployment.shards().get(0).primary();
+        Node currentPrimary = deployment.shards().getFirst().primary();
         if (deployment.deployment().mode() != Deployment.Mode.STANDALONE
                 || currentPrimary == null
                 || currentPrimary.runId() == null) {

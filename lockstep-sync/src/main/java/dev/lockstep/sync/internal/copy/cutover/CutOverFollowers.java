@@ -197,8 +197,10 @@ public final class CutOverFollowers implements AutoCloseable {
             this.member = member;
             this.sender = new CutOverRequestSender(
                     targetAccess.servers(), targetAccess.metadataKeys(), member, this, clocks::nowNanos);
-            this.thread = new Thread(() -> sendRequest(options), "lockstep-member-" + member.index());
-            thread.setDaemon(true);
+            this.thread = Thread.ofPlatform()
+                    .daemon()
+                    .name("lockstep-member-" + member.index())
+                    .unstarted(() -> sendRequest(options));
         }
 
         private void sendRequest(CutOverRequest.Options options) {

@@ -76,7 +76,8 @@ public final class CutOverRequestReceiver implements AutoCloseable {
     /** Accesses the two expiring keys in the target that hold the request and its status. */
     private final CutOverMailbox mailbox;
 
-    private final Thread thread = new Thread(this::runPollLoop, "lockstep-orders");
+    private final Thread thread =
+            Thread.ofPlatform().daemon().name("lockstep-orders").unstarted(this::runPollLoop);
     private final Semaphore wakeUp = new Semaphore(0);
     private final CompletableFuture<OrderedCutOver> completion = new CompletableFuture<>();
 
@@ -103,7 +104,6 @@ public final class CutOverRequestReceiver implements AutoCloseable {
         this.clocks = clocks;
         this.listener = listener;
         this.mailbox = new CutOverMailbox(targetAccess.servers(), options.selection.metadataKeys(), options.member);
-        thread.setDaemon(true);
     }
 
     public void start() {
@@ -165,9 +165,7 @@ public final class CutOverRequestReceiver implements AutoCloseable {
         cancelReason = null;
         isRequestRenewed = false;
         instruction = request.instruction();
-        Thread worker = new Thread(() -> execute(request), "lockstep-cut-over");
-        worker.setDaemon(true);
-        worker.start();
+        Thread worker = Thread.ofPlatform().daemon().name("lockstep-cut-over").start(() -> execute(request));
         try {
             long lastSeenNanos = clocks.nowNanos();
             while (!status.isFinal()) {

@@ -42,6 +42,14 @@ public final class CutOverRequestSender implements AutoCloseable {
     /** A healthy copy writes its status several times a second. */
     private static final Duration UNRESPONSIVE_AFTER = Duration.ofSeconds(3);
 
+    private enum Stage {
+        SENT,
+        /** The copy has written a status for the request. */
+        ACCEPTED,
+        /** The status was final. */
+        ENDED
+    }
+
     /** Accesses the two expiring keys in the target that hold the request and its status. */
     private final CutOverMailbox mailbox;
 
@@ -71,9 +79,9 @@ public final class CutOverRequestSender implements AutoCloseable {
     /** When the request was sent or cancelled, or its status was last read. */
     private long timeoutStartNanos;
 
-    private boolean isAccepted;
+    private Stage stage = Stage.SENT;
     private boolean isInterrupted;
-    private boolean hasEnded;
+
     private long linesShown;
     private boolean stopPromptShown;
     private boolean wasUnresponsive;
@@ -146,7 +154,7 @@ public final class CutOverRequestSender implements AutoCloseable {
         // The target has a slot assignment only if several members share the copy.
         SlotAssignment assignment = recipient.isOnly() ? SlotAssignment.read(mailbox.connection(), metadataKeys) : null;
         if (assignment != null) {
-            recipient = assignment.members().get(0);
+            recipient = assignment.members().getFirst();
             for (Member member : assignment.members()) {
                 requireLeaseOwner(member);
             }
@@ -246,14 +254,14 @@ public final class CutOverRequestSender implements AutoCloseable {
         CutOverMailbox.ReceivedStatus received = mailbox.readStatus(request.id());
         if (received != null) {
             timeoutStartNanos = nanoClock.getAsLong();
-            isAccepted = true;
+            stage = Stage.ACCEPTED;
             statusWrittenNanos = timeoutStartNanos - received.age().toNanos();
             if (!received.status().isFinal()) {
                 latestAck = received.status().ack();
             }
             relayProgress(received.status());
             if (received.status().isFinal()) {
-                hasEnded = true;
+                stage = Stage.ENDED;
                 return adjustForAge(received.status(), received.age());
             }
             if (isUnresponsive() && !wasUnresponsive) {
@@ -268,7 +276,7 @@ public final class CutOverRequestSender implements AutoCloseable {
                     && isUnresponsive()) { // a follower cannot complete the cut-over alone
                 return received.status().withFailure(missingStatusMessage());
             }
-        } else if (isAccepted) {
+        } else if (stage == Stage.ACCEPTED) {
             if (hasElapsed(MISSING_STATUS_TIMEOUT, timeoutStartNanos)) {
                 return CutOverStatus.accepted(request.id()).withFailure(missingStatusMessage());
             }
@@ -287,10 +295,10 @@ public final class CutOverRequestSender implements AutoCloseable {
     }
 
     private void renew() throws RetryLaterException, InterruptedException {
-        String owner = isAccepted ? null : readLeaseOwner(recipient);
+        String owner = stage == Stage.SENT ? readLeaseOwner(recipient) : null;
         request = owner == null ? request : request.withRecipient(owner); // a restarted sync may have taken over
         request = request.withInstruction(instruction);
-        if (!mailbox.putRequest(request) && !isAccepted) {
+        if (!mailbox.putRequest(request) && stage == Stage.SENT) {
             throw new SyncException(
                     "Another cut-over request is in progress. Wait for the other command to finish, or cancel it"
                             + " with Ctrl-C. If it has crashed, its request expires within 10 s");
@@ -337,7 +345,8 @@ public final class CutOverRequestSender implements AutoCloseable {
                     + " Switch the application only if lockstep verify finds no differences. Otherwise, restart sync"
                     + " and follow its instructions");
         }
-        CutOver adjusted = new CutOver(reported.done(), reported.paused().plus(age), reported.held().minus(age), false, List.of());
+        CutOver adjusted = new CutOver(
+                reported.done(), reported.paused().plus(age), reported.held().minus(age), false, List.of());
         return status.withResult(new OrderedCutOver(result.source(), adjusted, result.verification()));
     }
 
@@ -371,9 +380,9 @@ public final class CutOverRequestSender implements AutoCloseable {
     @Override
     public void close() {
         try {
-            if (hasEnded) {
+            if (stage == Stage.ENDED) {
                 mailbox.clear();
-            } else if (isAccepted) { // the listener has thrown, or the copy is unresponsive
+            } else if (stage == Stage.ACCEPTED) { // the listener has thrown, or the copy is unresponsive
                 mailbox.putRequest(request.cancelled());
             }
         } catch (RetryLaterException e) {

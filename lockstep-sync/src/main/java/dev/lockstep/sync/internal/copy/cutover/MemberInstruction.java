@@ -84,7 +84,12 @@ record MemberInstruction(
                 Kind.valueOf(fields.getProperty("step", INITIAL.kind.name())),
                 positions,
                 fields.containsKey("held")
-                        ? new CutOver(true, Duration.parse(fields.getProperty("paused", "")), Duration.parse(fields.getProperty("held", "")), false, List.of())
+                        ? new CutOver(
+                                true,
+                                Duration.parse(fields.getProperty("paused", "")),
+                                Duration.parse(fields.getProperty("held", "")),
+                                false,
+                                List.of())
                         : null);
     }
 }

@@ -62,7 +62,7 @@ final class QuietPeriodTracker {
         quietUntilNanos = replyNanos;
         writeSamples++;
         commands.forEach(command -> cadenceByCommand
-                .computeIfAbsent(command, ignored -> new Cadence(replyNanos))
+                .computeIfAbsent(command, _ -> new Cadence(replyNanos))
                 .onCall(replyNanos));
     }
 

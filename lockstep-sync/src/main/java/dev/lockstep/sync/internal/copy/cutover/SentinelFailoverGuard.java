@@ -40,7 +40,8 @@ final class SentinelFailoverGuard implements AutoCloseable {
         }
         close();
         sentinels.connect(source, (sentinel, error) -> {});
-        for (Node node : source.shards().get(0).nodes().filter(Node::reachable).toList()) {
+        for (Node node :
+                source.shards().getFirst().nodes().filter(Node::reachable).toList()) {
             try {
                 nodes.add(source.probe(node.address()));
             } catch (RetryLaterException e) {

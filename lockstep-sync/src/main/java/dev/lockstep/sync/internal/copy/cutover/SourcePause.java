@@ -95,7 +95,7 @@ final class SourcePause implements AutoCloseable {
         void sendProbeWrite() {
             if (writeProbe != null) {
                 probeReply = writeProbe.send(
-                        CommandProbe.harmlessWrite(shard.slots().get(0).first()));
+                        CommandProbe.harmlessWrite(shard.slots().getFirst().first()));
             }
         }
 
@@ -113,6 +113,14 @@ final class SourcePause implements AutoCloseable {
         }
     }
 
+    private enum PauseState {
+        NOT_SENT,
+        /** {@link SourcePause#close} ends the pause. */
+        SENT,
+        /** The pause outlasts this object, and runs out by itself. */
+        HELD
+    }
+
     private final ServerAccess source;
     private final boolean usesClientPause;
 
@@ -120,11 +128,11 @@ final class SourcePause implements AutoCloseable {
     private final Consumer<String> progress;
     private final List<PausedPrimary> primaries = new ArrayList<>();
     private final List<PrimaryPosition> positionsAtStart = new ArrayList<>();
-    private final Thread renewer = new Thread(this::runRenewalLoop, "lockstep-pause");
+    private final Thread renewer =
+            Thread.ofPlatform().daemon().name("lockstep-pause").unstarted(this::runRenewalLoop);
     private long startNanos;
     private volatile long longestPauseMillis = PAUSE_MILLIS;
-    private boolean pauseSent;
-    private boolean held;
+    private PauseState state = PauseState.NOT_SENT;
     private volatile @Nullable String brokenReason;
 
     /**
@@ -136,7 +144,6 @@ final class SourcePause implements AutoCloseable {
         this.usesClientPause = usesClientPause;
         this.source = source;
         this.nanoClock = nanoClock;
-        renewer.setDaemon(true);
     }
 
     boolean usesClientPause() {
@@ -162,7 +169,7 @@ final class SourcePause implements AutoCloseable {
     private PausedPrimary connect(Shard shard) throws RetryLaterException, InterruptedException {
         ServerConnection connection = source.probe(ShardNodes.primary(shard).address(), TIMEOUT);
         try {
-            int slot = shard.slots().get(0).first();
+            int slot = shard.slots().getFirst().first();
             PausedPrimary paused = new PausedPrimary(
                     shard, connection, usesClientPause ? ForeignPauseDetector.create(source, connection, slot) : null);
             paused.writeProbe = usesClientPause ? source.probe(connection.node(), TIMEOUT) : null;
@@ -183,7 +190,7 @@ final class SourcePause implements AutoCloseable {
             if (usesClientPause) {
                 requireNoImportByNewShard();
             }
-            pauseSent = usesClientPause;
+            state = usesClientPause ? PauseState.SENT : PauseState.NOT_SENT;
             synchronized (this) {
                 startNanos = nanoClock.getAsLong();
                 pauseAll(PAUSE_MILLIS);
@@ -389,8 +396,10 @@ final class SourcePause implements AutoCloseable {
         long millis = Math.max(PAUSE_MILLIS, duration.toMillis()); // a server does not shorten a pause
         stopRenewing();
         renewOrAbort(millis);
-        held = !duration.isZero();
-        return Duration.ofMillis(usesClientPause && held ? millis : 0);
+        if (state == PauseState.SENT && !duration.isZero()) {
+            state = PauseState.HELD;
+        }
+        return Duration.ofMillis(state == PauseState.HELD ? millis : 0);
     }
 
     Duration elapsed() {
@@ -411,7 +420,7 @@ final class SourcePause implements AutoCloseable {
         } catch (InterruptedException e) {
             interrupted = true;
         }
-        if (pauseSent && !held) {
+        if (state == PauseState.SENT) {
             interrupted |= unpause();
         }
         primaries.forEach(PausedPrimary::close);

@@ -68,7 +68,8 @@ final class SourceWriteMonitor implements AutoCloseable {
     private final ServerAccess source;
     private final LongSupplier nanoClock;
     private final Duration minQuietPeriod;
-    private final Thread thread = new Thread(this::runSampleLoop, "lockstep-write-watch");
+    private final Thread thread =
+            Thread.ofPlatform().daemon().name("lockstep-write-watch").unstarted(this::runSampleLoop);
     private volatile Activity activity;
 
     /** Guards the fields below. It is fair, so that a caller waits for at most one sample. */
@@ -89,7 +90,6 @@ final class SourceWriteMonitor implements AutoCloseable {
         this.nanoClock = nanoClock;
         this.quietTracker = new QuietPeriodTracker(nanoClock.getAsLong(), minQuietPeriod);
         this.activity = new Activity(quietTracker.state(), List.of(), null, null);
-        thread.setDaemon(true);
     }
 
     /** Takes the baseline sample, and starts the thread. */
@@ -151,7 +151,7 @@ final class SourceWriteMonitor implements AutoCloseable {
             for (int i = 0; i < shards.size(); i++) {
                 ServerConnection primary = primaries.get(i);
                 List<Reply> replies = primary.awaitAll(pendingReplies.get(i));
-                PrimaryPosition position = PrimaryPosition.of(shards.get(i).name(), primary.node(), replies.get(0));
+                PrimaryPosition position = PrimaryPosition.of(shards.get(i).name(), primary.node(), replies.getFirst());
                 positions.add(position);
                 WriteDetector.Verdict verdict = detectWrites(primary, position.replicationId(), replies);
                 if (verdict.written()) {

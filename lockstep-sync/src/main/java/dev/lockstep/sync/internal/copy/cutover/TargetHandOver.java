@@ -40,6 +40,15 @@ public final class TargetHandOver implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(TargetHandOver.class);
     private static final int MAX_ATTEMPTS = 3;
 
+    /** How far the copy's metadata has been deleted. */
+    private enum Deletion {
+        NOT_BEGUN,
+        RECORDS_MAY_BE_GONE,
+        /** The other metadata keys are still there. */
+        RECORDS_GONE,
+        CLEAN_UP_ATTEMPTED
+    }
+
     private final LeaseKeeper leaseKeeper;
     private final TargetAccess targetAccess;
     private final TargetLease lease;
@@ -51,11 +60,8 @@ public final class TargetHandOver implements AutoCloseable {
 
     private @Nullable TargetNodes connections;
     private List<ShardRecord> sourceShards = List.of();
-    private boolean recordsMayBeGone;
+    private Deletion deletion = Deletion.NOT_BEGUN;
     private boolean markRemovalFailed;
-
-    /** Whether the records are deleted, and deletion of the other metadata keys has not been attempted yet. */
-    private boolean cleanUpPending;
 
     /** @param sourceForMark the source that the mark names */
     public TargetHandOver(
@@ -81,7 +87,7 @@ public final class TargetHandOver implements AutoCloseable {
     /** Connects to the target in advance, so that connecting does not lengthen the pause of the source's writes. */
     void connect() throws InterruptedException {
         try {
-            withRetries(1, primaries -> {});
+            withRetries(1, _ -> {});
         } catch (RetryLaterException e) {
             // The next step connects again, and reports a lasting failure.
         }
@@ -113,12 +119,12 @@ public final class TargetHandOver implements AutoCloseable {
                 targetAccess.fence().fenceClosedWriters(primaries); // a late write would overwrite the application's
                 checkPause.run();
                 ReplicaWait replicaWait = ReplicaWait.create(primaries);
-                if (!recordsMayBeGone) {
+                if (deletion == Deletion.NOT_BEGUN) {
                     sourceShards = checkRecords(shardNumbers, primaries);
                 } else if (!isStillEqual(proof)) { // the records, which would show a flush of the target, may be gone
                     throw targetLostData();
                 }
-                recordsMayBeGone = true;
+                deletion = Deletion.RECORDS_MAY_BE_GONE;
                 // The next call also deletes the slot assignment of a shared copy. This process must be allowed to go
                 // on without it.
                 lease.membership().setOutlivesAssignment(true);
@@ -132,7 +138,7 @@ public final class TargetHandOver implements AutoCloseable {
         } catch (RetryLaterException e) {
             throw removalFailed(e);
         }
-        cleanUpPending = true;
+        deletion = Deletion.RECORDS_GONE;
     }
 
     /** The check that each other process of a shared copy makes before the leader deletes the records. */
@@ -188,7 +194,7 @@ public final class TargetHandOver implements AutoCloseable {
             return "The target may still be marked as cut over, which prevents sync from overwriting it."
                     + " Start sync again with --overwrite-cut-over " + mark.time();
         }
-        return "Start sync again" + (recordsMayBeGone ? " with --existing replace" : "");
+        return "Start sync again" + (deletion == Deletion.NOT_BEGUN ? "" : " with --existing replace");
     }
 
     private SyncException removalFailed(RetryLaterException cause) {
@@ -225,7 +231,7 @@ public final class TargetHandOver implements AutoCloseable {
     }
 
     private void unlinkMetadataKeys() throws RetryLaterException, InterruptedException {
-        cleanUpPending = false;
+        deletion = Deletion.CLEAN_UP_ATTEMPTED;
         withRetries(MAX_ATTEMPTS, primaries -> {
             primaries
                     .recordsConnection()
@@ -297,7 +303,7 @@ public final class TargetHandOver implements AutoCloseable {
     @Override
     public void close() {
         try {
-            if (cleanUpPending) {
+            if (deletion == Deletion.RECORDS_GONE) {
                 unlinkMetadataKeys();
             }
         } catch (RetryLaterException | RuntimeException e) {

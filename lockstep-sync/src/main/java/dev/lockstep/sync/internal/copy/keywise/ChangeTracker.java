@@ -87,7 +87,7 @@ final class ChangeTracker implements AutoCloseable {
         for (Primary primary : feedKind == ChangeDetection.Kind.NONE ? List.<Primary>of() : source.primaries()) {
             feeds.computeIfAbsent(
                     primary,
-                    ignored -> new NodeFeeds(
+                    _ -> new NodeFeeds(
                             listener -> feedKind.open(access, primary.address(), listener),
                             dirtyKeys,
                             flushes,

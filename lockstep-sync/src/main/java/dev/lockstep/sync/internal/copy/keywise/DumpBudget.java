@@ -21,27 +21,31 @@ final class DumpBudget {
     private static final long MAX_CREDIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
     /** Admits the keys of one batch, one after another. Confined to one thread. */
-final class Allowance {
-private final long nowNanos;
-/** When each shard's cooldown would end, if the keys that were asked for took their estimated times. */
-private final Map<String, Long> expectedEndByShard = new HashMap<>();
+    final class Allowance {
+        private final long nowNanos;
+        /** When each shard's cooldown would end, if the keys that were asked for took their estimated times. */
+        private final Map<String, Long> expectedEndByShard = new HashMap<>();
 
-private Allowance(long nowNanos) { this.nowNanos = nowNanos; }
+        private Allowance(long nowNanos) {
+            this.nowNanos = nowNanos;
+        }
 
-/** Once it has refused a key of a shard it refuses all others, so no key is overtaken. */
-boolean admits(String shard, long bytes) {
-long endNanos = expectedEndByShard.computeIfAbsent(shard, _ -> cooldownEndNanos(shard, nowNanos));
-boolean hasCooledDown = nowNanos - endNanos >= 0;
-expectedEndByShard.put(shard, endNanos + DumpCost.cooldownNanos(DumpCost.estimatedNanos(bytes)));
-return hasCooledDown;
-}
-}
+        /** Once it has refused a key of a shard it refuses all others, so no key is overtaken. */
+        boolean admits(String shard, long bytes) {
+            long endNanos = expectedEndByShard.computeIfAbsent(shard, _ -> cooldownEndNanos(shard, nowNanos));
+            boolean hasCooledDown = nowNanos - endNanos >= 0;
+            expectedEndByShard.put(shard, endNanos + DumpCost.cooldownNanos(DumpCost.estimatedNanos(bytes)));
+            return hasCooledDown;
+        }
+    }
 
-private final Map<String, Long> cooldownEndByShard = new HashMap<>();
+    private final Map<String, Long> cooldownEndByShard = new HashMap<>();
 
-Allowance allowance(long nowNanos) { return new Allowance(nowNanos); }
+    Allowance allowance(long nowNanos) {
+        return new Allowance(nowNanos);
+    }
 
-/** When the shard's cooldown ends or ended, but at most {@link #MAX_CREDIT_NANOS} ago. */
+    /** When the shard's cooldown ends or ended, but at most {@link #MAX_CREDIT_NANOS} ago. */
     synchronized long cooldownEndNanos(String shard, long nowNanos) {
         long earliestNanos = nowNanos - MAX_CREDIT_NANOS;
         long endNanos = cooldownEndByShard.getOrDefault(shard, earliestNanos);

@@ -55,7 +55,7 @@ final class FunctionLibraryCopier {
         lock.lockInterruptibly();
         try {
             // A null result removes the worker's entry, so that nothing is written.
-            librariesByWorker.compute(partition, (ignored, before) -> libraries);
+            librariesByWorker.compute(partition, (_, before) -> libraries);
             if (librariesByWorker.size() == partitions.size()) {
                 Map<String, byte[]> wanted = new TreeMap<>();
                 partitions.forEach(

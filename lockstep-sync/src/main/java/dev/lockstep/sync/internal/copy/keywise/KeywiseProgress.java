@@ -144,7 +144,7 @@ final class KeywiseProgress {
                 updatePhase(next, roundStartNanos);
                 // The first worker publishes even an unchanged phase, so that a shard that has just received slots
                 // gets the phase too.
-                if (phaseChanged || equals(workers.get(0))) {
+                if (phaseChanged || equals(workers.getFirst())) {
                     publish();
                 }
             }
@@ -183,7 +183,7 @@ final class KeywiseProgress {
     ChangeDetection.@Nullable Kind detection() {
         return workers.stream().anyMatch(worker -> worker.detection == ChangeDetection.Kind.NONE)
                 ? ChangeDetection.Kind.NONE
-                : workers.get(0).detection;
+                : workers.getFirst().detection;
     }
 
     boolean seesAllChanges() {

@@ -78,7 +78,7 @@ final class NodeFeeds implements AutoCloseable {
             feeds.add(open());
         }
         if (feeds.size() < FEED_COUNT) {
-            Feed older = feeds.get(0);
+            Feed older = feeds.getFirst();
             feeds.add(open());
             older.fence = older.connection.fence();
             gap |= !passesFence(older);

@@ -38,8 +38,8 @@ final class ReadTimer {
         int end = replies.size() - statsRequests.size();
         for (int i = 0; i < statsRequests.size(); i++) {
             Primary primary = statsRequests.get(i).primary();
-            long micros = readCommandMicros(replies.get(end + i).get(0))
-                    - readCommandMicros(replies.get(i).get(0));
+            long micros = readCommandMicros(replies.get(end + i).getFirst())
+                    - readCommandMicros(replies.get(i).getFirst());
             nanosByShard.merge(primary.shard(), TimeUnit.MICROSECONDS.toNanos(Math.max(0, micros)), Long::sum);
         }
         return replies.subList(statsRequests.size(), end);

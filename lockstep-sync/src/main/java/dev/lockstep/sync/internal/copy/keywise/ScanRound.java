@@ -57,7 +57,7 @@ final class ScanRound {
 
     private Phase phase;
 
-/** Null unless a scan of the target has more pages. */
+    /** Null unless a scan of the target has more pages. */
     private @Nullable TargetKeyScan targetScan;
 
     /** False as long as the first scan has found no key in the target that the source has too, and so may lose. */
@@ -84,9 +84,9 @@ final class ScanRound {
         this.selection = selection;
         this.targetScan = scansTargetFirst ? scanTarget(target, SlotSets.all(), selection, targetKeys) : null;
         this.needsLastTargetScan = !scansTargetFirst;
-this.phase = scansTargetFirst ? Phase.FIRST_TARGET_SCAN : Phase.SOURCE_SCAN;
+        this.phase = scansTargetFirst ? Phase.FIRST_TARGET_SCAN : Phase.SOURCE_SCAN;
         this.sourceScan = new SourceScan(source, source.databases(), selection.withoutMapping());
-skipFinishedPhases();
+        skipFinishedPhases();
     }
 
     /** Returns a scan that adds the target's keys in these slots to a collection, under their source names. */
@@ -107,57 +107,57 @@ skipFinishedPhases();
             return List.of();
         }
         if (phase == Phase.LAST_TARGET_SCAN_DUE) {
-targetScan = scanTarget(target, SlotSets.all(), selection, targetKeys);
-phase = Phase.LAST_TARGET_SCAN;
-}
-List<DatabaseKey> keys = switch (phase) {
-case FIRST_TARGET_SCAN, LAST_TARGET_SCAN -> nextTargetKeys(maxKeys);
-case SOURCE_SCAN -> nextSourceKeys(maxKeys);
-case LAST_TARGET_SCAN_DUE, SCANNED -> List.of();
-};
-skipFinishedPhases();
-return keys;
-}
+            targetScan = scanTarget(target, SlotSets.all(), selection, targetKeys);
+            phase = Phase.LAST_TARGET_SCAN;
+        }
+        List<DatabaseKey> keys = switch (phase) {
+            case FIRST_TARGET_SCAN, LAST_TARGET_SCAN -> nextTargetKeys(maxKeys);
+            case SOURCE_SCAN -> nextSourceKeys(maxKeys);
+            case LAST_TARGET_SCAN_DUE, SCANNED -> List.of();
+        };
+        skipFinishedPhases();
+        return keys;
+    }
 
-private void skipFinishedPhases() {
-boolean hasScannedTarget = targetScan == null && targetKeys.isEmpty();
-if (phase == Phase.FIRST_TARGET_SCAN && hasScannedTarget) {
-phase = Phase.SOURCE_SCAN;
-}
-if (phase == Phase.SOURCE_SCAN && sourceKeys.isEmpty() && sourceScan.isDone()) {
-phase = needsLastTargetScan ? Phase.LAST_TARGET_SCAN_DUE : Phase.SCANNED;
-}
-if (phase == Phase.LAST_TARGET_SCAN && hasScannedTarget) {
-phase = Phase.SCANNED;
-}
-}
+    private void skipFinishedPhases() {
+        boolean hasScannedTarget = targetScan == null && targetKeys.isEmpty();
+        if (phase == Phase.FIRST_TARGET_SCAN && hasScannedTarget) {
+            phase = Phase.SOURCE_SCAN;
+        }
+        if (phase == Phase.SOURCE_SCAN && sourceKeys.isEmpty() && sourceScan.isDone()) {
+            phase = needsLastTargetScan ? Phase.LAST_TARGET_SCAN_DUE : Phase.SCANNED;
+        }
+        if (phase == Phase.LAST_TARGET_SCAN && hasScannedTarget) {
+            phase = Phase.SCANNED;
+        }
+    }
 
-/** Yields only the keys that EXISTS does not find at the source. The source scan yields the others. */
-private List<DatabaseKey> nextTargetKeys(int maxKeys) throws RetryLaterException, InterruptedException {
-if (targetKeys.isEmpty() && targetScan != null && !targetScan.scanNextPage()) {
-targetScan = null;
-}
-List<DatabaseKey> batch = take(targetKeys, maxKeys);
-if (batch.isEmpty() && targetScan == null) {
-return batch;
-}
-pacer.acquireKeys(batch.size());
-batch.forEach(key -> databases.add(key.database()));
-List<DatabaseKey> missing = reader.findPossiblyMissing(batch);
-needsLastTargetScan |= !sourceScan.isDone() && missing.size() < batch.size();
-return missing;
-}
+    /** Yields only the keys that EXISTS does not find at the source. The source scan yields the others. */
+    private List<DatabaseKey> nextTargetKeys(int maxKeys) throws RetryLaterException, InterruptedException {
+        if (targetKeys.isEmpty() && targetScan != null && !targetScan.scanNextPage()) {
+            targetScan = null;
+        }
+        List<DatabaseKey> batch = take(targetKeys, maxKeys);
+        if (batch.isEmpty() && targetScan == null) {
+            return batch;
+        }
+        pacer.acquireKeys(batch.size());
+        batch.forEach(key -> databases.add(key.database()));
+        List<DatabaseKey> missing = reader.findPossiblyMissing(batch);
+        needsLastTargetScan |= !sourceScan.isDone() && missing.size() < batch.size();
+        return missing;
+    }
 
-private List<DatabaseKey> nextSourceKeys(int maxKeys) throws RetryLaterException, InterruptedException {
-if (sourceKeys.isEmpty()) {
-sourceKeys.addAll(sourceScan.nextPage(maxKeys));
-// A page without a selected key loads the source too, so it counts as one key for throttling.
-pacer.acquireKeys(sourceKeys.isEmpty() ? 1 : 0);
-}
-return take(sourceKeys, maxKeys);
-}
+    private List<DatabaseKey> nextSourceKeys(int maxKeys) throws RetryLaterException, InterruptedException {
+        if (sourceKeys.isEmpty()) {
+            sourceKeys.addAll(sourceScan.nextPage(maxKeys));
+            // A page without a selected key loads the source too, so it counts as one key for throttling.
+            pacer.acquireKeys(sourceKeys.isEmpty() ? 1 : 0);
+        }
+        return take(sourceKeys, maxKeys);
+    }
 
-private static List<DatabaseKey> take(ArrayDeque<DatabaseKey> from, int maxKeys) {
+    private static List<DatabaseKey> take(ArrayDeque<DatabaseKey> from, int maxKeys) {
         List<DatabaseKey> batch = new ArrayList<>();
         while (batch.size() < maxKeys && !from.isEmpty()) {
             batch.add(from.remove());
@@ -194,7 +194,6 @@ private static List<DatabaseKey> take(ArrayDeque<DatabaseKey> from, int maxKeys)
     boolean isDone() {
         return phase == Phase.SCANNED && deferredSizes.isEmpty();
     }
-
 
     /**
      * Whether the round has certainly seen every key. During a slot migration it can miss a key that moves from a node not yet scanned to a

@@ -53,11 +53,17 @@ final class SourcePrimaries implements AutoCloseable {
     record Primary(String shard, ServerConnection connection, SourceProcess process) implements Primaries.Connection {
         NodeAddress address() {
             return connection.node();
-}
+        }
 
-@Override public RoundTripTime roundTripTime() { return connection.roundTripTime(); }
+        @Override
+        public RoundTripTime roundTripTime() {
+            return connection.roundTripTime();
+        }
 
-@Override public void close() { connection.close(); }
+        @Override
+        public void close() {
+            connection.close();
+        }
     }
 
     /** Commands for one database of one primary. */
@@ -132,7 +138,7 @@ final class SourcePrimaries implements AutoCloseable {
                             .info());
             hidesReplicationId |= node.info() == null;
             byShard.put(shard.name(), new Primary(shard.name(), connection, process));
-kept = true;
+            kept = true;
             return true;
         } finally {
             if (!kept) {
@@ -148,8 +154,8 @@ kept = true;
     private boolean connectToOneOf(Set<String> nodeIds) throws RetryLaterException, InterruptedException {
         List<Map.Entry<Shard, Node>> candidates =
                 new ArrayList<>(currentPrimaries().entrySet());
-        candidates.removeIf(entry -> !entry.getValue().reachable()
-                || byShard.get(entry.getKey().name()) != null);
+        candidates.removeIf(entry ->
+                !entry.getValue().reachable() || byShard.get(entry.getKey().name()) != null);
         candidates.sort(Comparator.comparing(entry ->
                 nodeIds.stream().noneMatch(id -> id.startsWith(entry.getKey().name()))));
         for (Map.Entry<Shard, Node> entry : candidates) {
@@ -196,10 +202,12 @@ kept = true;
     /** Closes the connection. No scan may still need it. */
     void disconnect(Primary primary) {
         byShard.removeIf((_, known) -> known.equals(primary));
-        views.remove(primary); primary.close();
+        views.remove(primary);
+        primary.close();
     }
 
-    List<Primary> primaries() { return byShard.all();
+    List<Primary> primaries() {
+        return byShard.all();
     }
 
     RoundTripTime maxRtt() {
@@ -219,7 +227,8 @@ kept = true;
         }
         Set<NodeAddress> current =
                 currentPrimaries().values().stream().map(Node::address).collect(Collectors.toSet());
-        if (!current.containsAll(addresses()) || (coversAllSlots() && current.size() != primaries().size())) {
+        if (!current.containsAll(addresses())
+                || (coversAllSlots() && current.size() != primaries().size())) {
             throw new RetryLaterException(Message.of("sync.source.primaries-changed"));
         }
     }
@@ -263,7 +272,7 @@ kept = true;
                         .map(primary -> new Request(primary, 0, List.of(command)))
                         .toList())
                 .stream()
-                .map(replies -> replies.get(0))
+                .map(replies -> replies.getFirst())
                 .toList();
     }
 
@@ -291,12 +300,12 @@ kept = true;
      */
     void refreshSlots() throws RetryLaterException, InterruptedException {
         if (!source.isSharded()) {
-            Arrays.fill(ownerBySlot, primaries().get(0));
+            Arrays.fill(ownerBySlot, primaries().getFirst());
             return;
         }
         for (Set<String> unknown = readViews(); !unknown.isEmpty(); unknown = readViews()) {
             if (coversAllSlots() || !connectToOneOf(unknown)) {
-                throw reportFailure(primaries().get(0), Message.of("sync.source.unknown-primary"));
+                throw reportFailure(primaries().getFirst(), Message.of("sync.source.unknown-primary"));
             }
             ownerChanges++;
         }
@@ -431,9 +440,8 @@ kept = true;
             for (int position : selectPositions) {
                 primary.connection().requireSuccess(replies.get(position), RespCommand.of("SELECT"));
             }
-            InfoText info = primary.connection()
-                    .requireSuccess(replies.get(replies.size() - 1), ROLE)
-                    .info();
+            InfoText info =
+                    primary.connection().requireSuccess(replies.getLast(), ROLE).info();
             String role = info.field("role");
             if (role != null && !role.equals("master")) {
                 throw reportFailure(primary, Message.of("sync.source.not-primary", primary.address()));

@@ -21,7 +21,6 @@ final class SourceScan {
     private final SourcePrimaries source;
     private final KeySelection selection;
     private final ArrayDeque<PrimaryScan> remaining = new ArrayDeque<>();
-    
 
     /** @param databases of each primary that is to be scanned */
     SourceScan(SourcePrimaries source, Map<Primary, List<Integer>> databases, KeySelection selection) {
@@ -29,7 +28,8 @@ final class SourceScan {
         this.selection = selection;
         databases.forEach((primary, numbers) -> numbers.stream()
                 .filter(selection::hasDatabase)
-                .forEach(database -> remaining.add(new PrimaryScan(primary, new Scan(database, selection.filter().scanPattern())))));
+                .forEach(database -> remaining.add(new PrimaryScan(
+                        primary, new Scan(database, selection.filter().scanPattern())))));
     }
 
     boolean isDone() {
@@ -39,11 +39,19 @@ final class SourceScan {
     /** Scans about {@code count} more keys, and returns the selected ones. A copy's metadata keys are never included. */
     List<DatabaseKey> nextPage(int count) throws RetryLaterException, InterruptedException {
         Primary primary = remaining.element().primary();
-Scan scan = remaining.element().scan();
-RespCommand command = scan.command(count);
-Reply reply = source.execute(List.of(new Request(primary, scan.database(), List.of(command)))).getFirst().getFirst();
-List<byte[]> keys = scan.advance(ScanPage.of(primary.connection().requireSuccess(reply, command), primary.address()));
-if (scan.isDone()) { remaining.remove(); }
-return keys.stream().map(key -> DatabaseKey.of(scan.database(), key)).filter(selection::selectsUserKey).toList();
-}
+        Scan scan = remaining.element().scan();
+        RespCommand command = scan.command(count);
+        Reply reply = source.execute(List.of(new Request(primary, scan.database(), List.of(command))))
+                .getFirst()
+                .getFirst();
+        List<byte[]> keys =
+                scan.advance(ScanPage.of(primary.connection().requireSuccess(reply, command), primary.address()));
+        if (scan.isDone()) {
+            remaining.remove();
+        }
+        return keys.stream()
+                .map(key -> DatabaseKey.of(scan.database(), key))
+                .filter(selection::selectsUserKey)
+                .toList();
+    }
 }

@@ -227,12 +227,12 @@ final class ValueReader {
      * type, which must not fail the read.
      */
     private static Reply takeSummary(List<Reply> replies) {
-        List<Reply> reads = replies.get(replies.size() - 1).elements();
+        List<Reply> reads = replies.getLast().elements();
         if (reads.isEmpty()) {
             return Reply.Nil.NIL;
         }
         replies.set(replies.size() - 1, new Reply.Many(reads.subList(0, reads.size() - 1)));
-        return reads.get(reads.size() - 1);
+        return reads.getLast();
     }
 
     /**
@@ -316,7 +316,7 @@ final class ValueReader {
                 ? replies.stream()
                         .filter(reply -> !(reply instanceof Reply.Status))
                         .toList()
-                : replies.get(replies.size() - 1).elements();
+                : replies.getLast().elements();
         ExpiryQuery expiries = attempt.primary().connection().expiryQuery();
         boolean isRelative = expiries == ExpiryQuery.RELATIVE;
         // The replies are: expiry (one, or PTTL and TIME), DUMP, and without MULTI the expiry again.

@@ -110,12 +110,12 @@ final class WorkerGroup {
     void run(List<KeywiseWorker> workers) throws RetryLaterException, InterruptedException {
         try {
             for (KeywiseWorker worker : workers.subList(1, workers.size())) {
-                Thread thread = new Thread(() -> runWorker(worker), "lockstep-copy-keywise-" + (threads.size() + 1));
-                thread.setDaemon(true);
-                thread.start();
-                threads.add(thread);
+                threads.add(Thread.ofPlatform()
+                        .daemon()
+                        .name("lockstep-copy-keywise-" + (threads.size() + 1))
+                        .start(() -> runWorker(worker)));
             }
-            workers.get(0).run(this::checkHealth);
+            workers.getFirst().run(this::checkHealth);
         } finally {
             stop();
         }
@@ -123,7 +123,7 @@ final class WorkerGroup {
 
     private void runWorker(KeywiseWorker worker) {
         try {
-            worker.run(nowNanos -> {});
+            worker.run(_ -> {});
         } catch (RetryLaterException | InterruptedException | RuntimeException | Error e) {
             // The first worker may be waiting for a server, and must not show the copy as live meanwhile.
             if (failure.compareAndSet(null, e) && e instanceof RetryLaterException) {
@@ -134,13 +134,11 @@ final class WorkerGroup {
 
     /** Rethrows the failure of another worker, and checks that the target has neither evicted keys nor lost its canaries. */
     private void checkHealth(long nowNanos) throws RetryLaterException {
-        Throwable cause = failure.get();
-        if (cause instanceof RetryLaterException e) {
-            throw e;
-        } else if (cause instanceof RuntimeException e) {
-            throw e;
-        } else if (cause instanceof Error e) {
-            throw e;
+        switch (failure.get()) {
+            case RetryLaterException e -> throw e;
+            case RuntimeException e -> throw e;
+            case Error e -> throw e;
+            case null, default -> {}
         }
         evictions.poll(nowNanos);
         store.pollCanaries(nowNanos);

@@ -46,7 +46,7 @@ final class ExcludedKeys implements TargetKeyScan.PageHandler {
                 .filter(key -> !currentSelection.selects(database, key))
                 .toList();
         if (example == null && !excluded.isEmpty()) {
-            example = DatabaseKey.of(database, excluded.get(0));
+            example = DatabaseKey.of(database, excluded.getFirst());
         }
         count += excluded.size();
         TargetSweep.removeGrace(primary, excluded);

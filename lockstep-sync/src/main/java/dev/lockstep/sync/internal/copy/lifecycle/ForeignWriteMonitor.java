@@ -27,7 +27,8 @@ final class ForeignWriteMonitor implements AutoCloseable {
     private final TargetLease lease;
     private final CopyOptions options;
     private final Supplier<List<SyncProgress.Lane>> progress;
-    private final Thread thread = new Thread(this::run, "lockstep-foreign-writes");
+    private final Thread thread =
+            Thread.ofPlatform().daemon().name("lockstep-foreign-writes").unstarted(this::run);
 
     private ForeignWriteMonitor(
             TargetAccess targetAccess,
@@ -47,7 +48,6 @@ final class ForeignWriteMonitor implements AutoCloseable {
             CopyOptions options,
             Supplier<List<SyncProgress.Lane>> progress) {
         ForeignWriteMonitor monitor = new ForeignWriteMonitor(targetAccess, lease, options, progress);
-        monitor.thread.setDaemon(true);
         monitor.thread.start();
         return monitor;
     }

@@ -27,7 +27,20 @@ final class SourceHealth {
         if (problem.isEmpty()) {
             return progress;
         }
-        return new SyncProgress.Lane(progress.shard(), progress.phase(), progress.snapshotBytes(), progress.snapshotTotal(), progress.keys(), progress.applied(), progress.written(), progress.units(), progress.lagMillis(), problem.toString(), false, problem, false);
+        return new SyncProgress.Lane(
+                progress.shard(),
+                progress.phase(),
+                progress.snapshotBytes(),
+                progress.snapshotTotal(),
+                progress.keys(),
+                progress.applied(),
+                progress.written(),
+                progress.units(),
+                progress.lagMillis(),
+                problem.toString(),
+                false,
+                problem,
+                false);
     }
 
     /**

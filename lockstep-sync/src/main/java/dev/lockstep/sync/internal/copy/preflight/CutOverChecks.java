@@ -128,7 +128,7 @@ public final class CutOverChecks {
         // Check the method that a cut-over would use: a pause if the source allows it, otherwise the write counters.
         // If that passes, look for a blocking finding (an obstacle) in the comparison's permissions.
         Finding finding =
-                refusal == null ? checkSentinels() : checkWriteCounters().get(0);
+                refusal == null ? checkSentinels() : checkWriteCounters().getFirst();
         if (finding.weight() != Weight.FAILS) {
             finding = new Preflight(checkComparison(source, target))
                     .obstacles().stream().findFirst().orElse(finding);

@@ -159,7 +159,7 @@ public final class DryRun {
         }
         findings.addAll(memberConflicts);
         // A cut-over leaves a mark in the target, which blocks a restarted copy.
-        List<Finding> conflicts = new ArrayList<>(startChecks.checkCutOverMarks(time -> {}));
+        List<Finding> conflicts = new ArrayList<>(startChecks.checkCutOverMarks(_ -> {}));
         conflicts.addAll(sourceSide.checkOtherCopies(targetSide, options.selection));
         findings.addAll(conflicts);
         if (new Preflight(conflicts).isClear()) { // otherwise its advice would mislead
@@ -319,6 +319,6 @@ public final class DryRun {
         Shard shard = target.shardOf(primary);
         return shard == null || shard.slots().isEmpty()
                 ? 0
-                : shard.slots().get(0).first();
+                : shard.slots().getFirst().first();
     }
 }

@@ -118,7 +118,7 @@ public final class OverwriteCheck {
         if (atTarget.isEmpty()) {
             return;
         }
-        try (ServerConnection probe = source.probe(source.primaries().get(0))) {
+        try (ServerConnection probe = source.probe(source.primaries().getFirst())) {
             Map<String, byte[]> atSource = FunctionLibraries.read(probe);
             for (Map.Entry<String, byte[]> library : atTarget.entrySet()) {
                 if (!Arrays.equals(library.getValue(), atSource.get(library.getKey()))) {
@@ -134,7 +134,7 @@ public final class OverwriteCheck {
     private void checkWayBack(boolean wasClosed) throws RetryLaterException, InterruptedException {
         List<CutOverMark> marks;
         boolean wasPromoted;
-        try (ServerConnection probe = source.probe(source.primaries().get(0))) {
+        try (ServerConnection probe = source.probe(source.primaries().getFirst())) {
             marks = CutOverMark.read(probe);
             wasPromoted = !probe.call("HGETALL", MetadataKeys.UNNAMED.promotionKey())
                     .elements()

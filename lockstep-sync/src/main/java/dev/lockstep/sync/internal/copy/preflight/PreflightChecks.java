@@ -291,8 +291,8 @@ final class PreflightChecks {
 
     /** Compares the RDB formats of both sides ("form" in the messages), and warns of the value types that the target cannot restore. */
     private void checkFormats() {
-        ServerFacts from = facts.sources().get(0);
-        ServerFacts to = facts.targets().get(0);
+        ServerFacts from = facts.sources().getFirst();
+        ServerFacts to = facts.targets().getFirst();
         RdbFormat source = from.format();
         RdbFormat target = to.format();
         if (source == null || target == null) {
@@ -332,7 +332,7 @@ final class PreflightChecks {
                         server -> sourceDatabases.addAll(server.keysByDatabase().keySet()));
         // Keep only the selected databases that would map to a database that the target lacks.
         sourceDatabases.removeIf(database -> !selection.hasSourceDatabase(database));
-        ServerFacts target = facts.targets().get(0);
+        ServerFacts target = facts.targets().getFirst();
         String setting = facts.isTargetSharded() ? "cluster-databases" : "databases";
         long targetDatabaseCount =
                 facts.isTargetSharded() && !target.mayHaveClusterDatabases() ? 1 : target.setting(setting, 16);

@@ -110,8 +110,8 @@ public final class PreflightRun {
         List<Finding> unserved = TargetProbes.checkAllSlotsServed(target);
         if (!unserved.isEmpty()) { // a cluster that is being set up gets its slots soon, so a later start may succeed
             throw new SyncException(
-                    unserved.get(0).toString(),
-                    new RetryLaterException(unserved.get(0).message()));
+                    unserved.getFirst().toString(),
+                    new RetryLaterException(unserved.getFirst().message()));
         }
         targets = retryAtTarget(() -> target.queryEach(
                 target.primaries(), server -> Readiness.readFacts(server, "databases", "cluster-databases")));
@@ -130,7 +130,7 @@ public final class PreflightRun {
     /** Waits while the target's writes are paused, as they are after it has been the source of a cut-over. */
     public void awaitTargetUnpaused() throws InterruptedException {
         retryAtTarget(() -> {
-            try (ServerConnection probe = target.probe(target.primaries().get(0))) {
+            try (ServerConnection probe = target.probe(target.primaries().getFirst())) {
                 CompletableFuture<Reply> reply = probe.send(CommandProbe.harmlessWrite(0));
                 for (int waits = 0; ; waits++) {
                     try {
@@ -172,7 +172,7 @@ public final class PreflightRun {
     static void throwIfBlocking(List<Finding> findings) {
         List<Finding> blockers = new Preflight(findings).obstacles();
         if (!blockers.isEmpty()) {
-            throw new SyncException(blockers.get(0).toString());
+            throw new SyncException(blockers.getFirst().toString());
         }
     }
 
@@ -259,7 +259,7 @@ public final class PreflightRun {
         if (!options.pinsTarget) {
             return List.of();
         }
-        try (ServerConnection probe = target.probe(target.primaries().get(0))) {
+        try (ServerConnection probe = target.probe(target.primaries().getFirst())) {
             String rejection = new TargetPin(target, options).rejectionReason(probe);
             return rejection == null ? List.of() : List.of(new Finding(Weight.FAILS, rejection, ""));
         } catch (ErrorReplyException e) {
@@ -273,7 +273,7 @@ public final class PreflightRun {
      * @param onMark receives the time of this copy's mark, if that is the obstacle
      */
     List<Finding> checkCutOverMarks(Consumer<Instant> onMark) throws RetryLaterException, InterruptedException {
-        try (ServerConnection probe = target.probe(target.primaries().get(0))) {
+        try (ServerConnection probe = target.probe(target.primaries().getFirst())) {
             List<CutOverMark> marks = CutOverMark.read(probe);
             String rejection = CutOverMark.rejectionReason(marks, options);
             if (rejection != null) {

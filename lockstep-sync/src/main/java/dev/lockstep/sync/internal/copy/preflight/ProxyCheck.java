@@ -32,7 +32,7 @@ final class ProxyCheck {
         Deployment withShortTimeout = deployment.toBuilder().timeout(TIMEOUT).build();
         try (TopologyWatcher watcher = TopologyWatcher.openLater(withShortTimeout, threads.resources())) {
             watcher.awaitPrimary();
-            Node primary = watcher.current().shards().get(0).primary();
+            Node primary = watcher.current().shards().getFirst().primary();
             if (primary != null && primary.info() == null) {
                 throw new SyncException("The " + side + " server " + primary.address()
                         + " accepts data commands but not INFO, so it appears to be a proxy such as twemproxy"

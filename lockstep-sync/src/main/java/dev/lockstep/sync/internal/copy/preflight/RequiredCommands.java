@@ -163,7 +163,6 @@ public final class RequiredCommands {
 
     private RequiredCommands() {}
 
-
     /** Shortens a list of commands: replaces many write commands by their ACL category. */
     static List<String> summarize(List<String> commands) {
         Set<String> writes = WRITES.lines()

@@ -79,9 +79,11 @@ public final class SelectionCheck {
             return true;
         }
         for (Scan scan = new Scan(database, filter.scanPattern()); !scan.isDone(); ) {
-if (scan.next(node, SCAN_COUNT).stream().anyMatch(filter::selectsUserKey)) { return true; }
-}
-return false;
+            if (scan.next(node, SCAN_COUNT).stream().anyMatch(filter::selectsUserKey)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /**

@@ -20,7 +20,6 @@ import org.jspecify.annotations.Nullable;
  */
 final class ServerInspection {
 
-
     private final ServerConnection server;
 
     /** @param server the connection, which may be left inside a transaction by {@link #facts} and must not be reused */
@@ -69,8 +68,9 @@ final class ServerInspection {
     }
 
     /** This must be the connection's last use; see {@link PermissionProbe}. */
-ServerFacts.Permissions probePermissions(List<RespCommand> needed) throws RetryLaterException, InterruptedException {
-String user = Readiness.call(server, RespCommand.of("ACL", "WHOAMI")).string();
-return new PermissionProbe(server).classify(user, needed);
-}
+    ServerFacts.Permissions probePermissions(List<RespCommand> needed)
+            throws RetryLaterException, InterruptedException {
+        String user = Readiness.call(server, RespCommand.of("ACL", "WHOAMI")).string();
+        return new PermissionProbe(server).classify(user, needed);
+    }
 }

@@ -52,14 +52,14 @@ final class TargetProbes {
         if (target.isSharded()) {
             return List.of();
         }
-        try (ServerConnection probe = target.probe(target.primaries().get(0))) {
+        try (ServerConnection probe = target.probe(target.primaries().getFirst())) {
             List<Reply> replies = new ArrayList<>(probe.callAll(List.of(
                     RespCommand.of("MULTI"),
                     RespCommand.of("HGET", metadataKeys.recordsKey(), "none"),
                     RespCommand.of("HGET", metadataKeys.checkpointKey(8192), "none"),
                     RespCommand.of("HGET", metadataKeys.checkpointKey(16383), "none"),
                     RespCommand.of("EXEC"))));
-            replies.addAll(replies.get(replies.size() - 1).elements());
+            replies.addAll(replies.getLast().elements());
             for (Reply reply : replies) {
                 if (reply instanceof Reply.Failure failure && failure.text().contains("CROSSSLOT")) {
                     return List.of(new Finding(
@@ -77,7 +77,7 @@ final class TargetProbes {
     /** Checks that the target executes RESTORE. A missing permission is not reported here, since the permission check covers it. */
     static List<Finding> checkRestore(ServerAccess target, MetadataKeys metadataKeys) throws InterruptedException {
         try {
-            NodeAddress node = target.primaries().get(0);
+            NodeAddress node = target.primaries().getFirst();
             String refusal = CommandProbe.findRefusal(target, node, "RESTORE", () -> {
                 try (ServerConnection probe = target.probe(node)) {
                     // A one-byte payload is invalid, so nothing is written.
@@ -106,8 +106,8 @@ final class TargetProbes {
             throws RetryLaterException, InterruptedException {
         List<Finding> findings = new ArrayList<>();
         if (selection.sharesTarget()) {
-            try (ServerConnection from = source.probe(source.primaries().get(0));
-                    ServerConnection to = target.probe(target.primaries().get(0))) {
+            try (ServerConnection from = source.probe(source.primaries().getFirst());
+                    ServerConnection to = target.probe(target.primaries().getFirst())) {
                 if (FunctionLibraries.read(to).isEmpty()) {
                     return findings;
                 }

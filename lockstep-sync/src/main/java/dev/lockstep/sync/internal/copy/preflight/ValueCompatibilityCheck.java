@@ -81,7 +81,7 @@ final class ValueCompatibilityCheck {
             throws RetryLaterException, InterruptedException {
         List<NodeAddress> sources = from.primaries();
         RdbFormat targetFormat;
-        try (ServerConnection probe = to.probe(to.primaries().get(0))) {
+        try (ServerConnection probe = to.probe(to.primaries().getFirst())) {
             targetFormat = new ServerInspection(probe).format();
         }
         if (targetFormat == null) {
@@ -265,7 +265,7 @@ final class ValueCompatibilityCheck {
                 findings.add(new Finding(Weight.WARNING, warning + ". This affects, for example, the " + key, "")));
         if (!scanErrors.isEmpty()) {
             findings.add(Finding.unchecked(
-                    "Cannot check for values that the target does not support: " + scanErrors.get(0),
+                    "Cannot check for values that the target does not support: " + scanErrors.getFirst(),
                     "This check requires +scan +type +memory|usage +dump on the source. Sync still"
                             + " checks every value while copying"));
         }

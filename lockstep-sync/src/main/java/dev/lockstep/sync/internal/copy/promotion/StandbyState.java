@@ -93,7 +93,7 @@ record StandbyState(List<Shard> shards, Pending pending) {
             shards.add(new Shard(SlotRange.of(uncovered), null, "the target has no record of a full copy"));
         }
         shards.sort(Comparator.comparingInt(
-                shard -> shard.slots().isEmpty() ? -1 : shard.slots().get(0).first()));
+                shard -> shard.slots().isEmpty() ? -1 : shard.slots().getFirst().first()));
         return new StandbyState(shards, isLive && uncovered.isEmpty() ? Pending.CLEANUP : Pending.EXPIRY_TIMES);
     }
 

@@ -109,8 +109,7 @@ final class ExpiryTable {
                 times[count++] = old[i];
             }
         }
-        int maxCapacity =
-                (int) Math.max(MIN_CAPACITY, Math.min(MAX_CAPACITY, maxBytes.getAsLong() / SEGMENTS / ENTRY_BYTES));
+        int maxCapacity = Math.clamp(maxBytes.getAsLong() / SEGMENTS / ENTRY_BYTES, MIN_CAPACITY, MAX_CAPACITY);
         long evictFromMillis = Long.MAX_VALUE;
         if (count > maxCapacity * 5 / 8) {
             Arrays.sort(times, 0, count);

@@ -100,11 +100,11 @@ final class KeyTranslator {
             List<byte[]> inBothDatabases = source.existingKeys(database, inOtherDatabase);
             if (!inBothDatabases.isEmpty()) {
                 throw new OperatorNeededException("Sync stopped because "
-                        + KeyConflicts.describeCollision(inBothDatabases.get(0), database, otherDatabase) + ". "
+                        + KeyConflicts.describeCollision(inBothDatabases.getFirst(), database, otherDatabase) + ". "
                         + KeyMapping.CONFLICT_ADVICE);
             }
             if (!inOtherDatabase.isEmpty()) {
-                throw new DivergenceException("a write to the " + DatabaseKey.of(database, inOtherDatabase.get(0))
+                throw new DivergenceException("a write to the " + DatabaseKey.of(database, inOtherDatabase.getFirst())
                         + " could overwrite the key of the same name from database " + otherDatabase
                         + ", because both databases are mapped to the same target database");
             }
@@ -165,7 +165,7 @@ final class KeyTranslator {
                 .map(keyCandidates -> keyCandidates.stream()
                         .filter(existing::contains)
                         .findFirst()
-                        .orElse(keyCandidates.get(0)))
+                        .orElse(keyCandidates.getFirst()))
                 .toList();
     }
 }

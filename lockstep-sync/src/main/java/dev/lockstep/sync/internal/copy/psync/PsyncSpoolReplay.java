@@ -269,7 +269,7 @@ public final class PsyncSpoolReplay implements SpoolReplay {
         ShardCopy stalled = copies.stream()
                 .filter(each -> !each.backlog().isDrained())
                 .max(Comparator.comparingLong(each -> each.backlog().bytes()))
-                .orElse(copies.get(0));
+                .orElse(copies.getFirst());
         try {
             stalled.throwIfFailed();
             String problem = stalled.progress().problem();

@@ -144,7 +144,7 @@ record ShardNumbers(
             if (claims.size() > 1 && (owner == null || !claims.contains(owner))) {
                 return fresh(shards, member, Message.of("sync.source.slot-moved-unseen", slot));
             }
-            Integer holder = claims.size() == 1 ? claims.get(0) : owner;
+            Integer holder = claims.size() == 1 ? claims.getFirst() : owner;
             if (holder != null) {
                 slots.getOrDefault(holder, new BitSet()).set(slot);
             }

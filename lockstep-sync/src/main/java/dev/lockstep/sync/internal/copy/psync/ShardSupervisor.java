@@ -53,8 +53,7 @@ final class ShardSupervisor {
         this.clocks = clocks;
         this.nodes = new SourceNodes(
                 source, ServerAccess.READER_CLIENT_NAME, targetAccess.timeout(), options.selection.assignedSlots());
-        this.thread = new Thread(this::watch, "lockstep-source-watch");
-        thread.setDaemon(true);
+        this.thread = Thread.ofPlatform().daemon().name("lockstep-source-watch").unstarted(this::watch);
     }
 
     void start() {

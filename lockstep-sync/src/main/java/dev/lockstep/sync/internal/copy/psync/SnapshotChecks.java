@@ -94,9 +94,7 @@ final class SnapshotChecks {
             session.checkHealth(generation);
             if (clocks.nowNanos() - startNanos > REPORT_WAIT_AFTER_NANOS) {
                 // Only one is named, since each new text is logged for each shard that waits.
-                reportedShard = pendingShards.contains(reportedShard)
-                        ? reportedShard
-                        : pendingShards.get(pendingShards.size() - 1);
+                reportedShard = pendingShards.contains(reportedShard) ? reportedShard : pendingShards.getLast();
                 onWaiting.accept(Message.of("sync.copy.awaiting-checks", reportedShard));
             }
             Thread.sleep(POLL_MILLIS);

@@ -157,7 +157,7 @@ final class TargetExpiries {
     void onCommand(ReplicatedCommand command, RespCommand args, int database, int[] keyIndexes) {
         if (CommandExpiry.isTransferredBy(command)) {
             DatabaseKey destination =
-                    CommandExpiry.keysGivenExpiry(args, database).get(0);
+                    CommandExpiry.keysGivenExpiry(args, database).getFirst();
             long millis = get(hash(database, args.view(keyIndexes[0])));
             if (command != ReplicatedCommand.COPY) {
                 put(database, args.view(keyIndexes[0]), NONE);

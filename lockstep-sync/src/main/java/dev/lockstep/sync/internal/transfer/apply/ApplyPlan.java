@@ -26,11 +26,11 @@ public record ApplyPlan(List<Step> steps) {
 
     /** The commands of the plan's only step. Requires {@link #isSlotLocal}. */
     public Map<Integer, List<TargetCommand>> commandsBySlot() {
-        return steps.isEmpty() ? Map.of() : ((Step.SlotLocal) steps.get(0)).bySlot();
+        return steps.isEmpty() ? Map.of() : ((Step.SlotLocal) steps.getFirst()).bySlot();
     }
 
     /** Whether no step concerns several slots. */
     public boolean isSlotLocal() {
-        return steps.isEmpty() || (steps.size() == 1 && steps.get(0) instanceof Step.SlotLocal);
+        return steps.isEmpty() || (steps.size() == 1 && steps.getFirst() instanceof Step.SlotLocal);
     }
 }

@@ -143,10 +143,10 @@ public final class ApplyPlanner {
     }
 
     /**
-     * Builds the plan of one unit. Each command is filtered, classified as a {@link CommandEffect}, and visited. Consecutive single-slot
+     * Builds the plan of one unit. Each command is filtered, and classified as a {@link CommandEffect}. Consecutive single-slot
      * commands form one step, and each cross-slot command forms its own.
      */
-    private final class PlanBuilder implements CommandEffect.Visitor {
+    private final class PlanBuilder {
 
         private final ReplicationUnit unit;
         private final UnknownCommandHandler unknownCommands;
@@ -157,7 +157,7 @@ public final class ApplyPlanner {
 
         private boolean isMapMutable;
 
-        // State of the command being visited.
+        // State of the command being planned.
         private int database;
         /** Whether the filter has reduced an SMOVE to an SADD, which may correctly reply that it added nothing. */
         private boolean mayExistAlready;
@@ -195,13 +195,12 @@ public final class ApplyPlanner {
                                         + " and database filters so that both keys are copied, or both are excluded",
                                 "");
                     } else {
-                        adapter.effectOf(filtered.args(), database, sentAtMillis)
-                                .accept(this);
+                        addEffect(adapter.effectOf(filtered.args(), database, sentAtMillis));
                     }
                 }
             }
             endSlotLocalStep();
-            return new ApplyPlan(steps.size() == 1 ? List.of(steps.get(0)) : steps);
+            return new ApplyPlan(steps.size() == 1 ? List.of(steps.getFirst()) : steps);
         }
 
         /** Whether this is the UNLINK with which {@link LargeValueWriter} in an upstream copy begins to publish a value. */
@@ -245,9 +244,27 @@ public final class ApplyPlanner {
                             .anyMatch(keyIndex -> args.argStartsWith(keyIndex, METADATA_PREFIX));
         }
 
-        @Override
-        public void visit(CommandEffect.SingleSlot effect) {
-            SlotCommand command = effect.command();
+        private void addEffect(CommandEffect effect) throws RetryLaterException, InterruptedException {
+            switch (effect) {
+                case CommandEffect.SingleSlot(SlotCommand command) -> addSingle(command);
+                case CommandEffect.Split(List<SlotCommand> commands) ->
+                    commands.forEach(command -> add(command, command.expectedReply()));
+                case CommandEffect.SwapDatabases swap -> addSwap(swap);
+                case CommandEffect.Functions functions -> addCrossSlot(withConvertedPayload(functions));
+                case CommandEffect.CrossSlot crossSlot -> addCrossSlot(crossSlot);
+                case CommandEffect.NoOp _ -> {}
+                case CommandEffect.Unknown(RespCommand args, String reason, String advice) ->
+                    recopyKeysOrStop(args, reason, advice);
+                case CommandEffect.Refused(String reason, String advice) -> throw streamStopped(reason, advice);
+                case CommandEffect.SlotEvent _ ->
+                    throw new SlotsMovedException(Message.of("sync.slots.atomic-migration", unit.endOffset()));
+                case CommandEffect.Framing framing ->
+                    throw new IllegalStateException(
+                            "Internal error: unexpected SELECT, MULTI or EXEC in a parsed transaction: " + framing);
+            }
+        }
+
+        private void addSingle(SlotCommand command) {
             if (legacyXclaim != LegacyXclaim.NEITHER && command.type() == ReplicatedCommand.XCLAIM) {
                 add(
                         legacyXclaim == LegacyXclaim.TARGET_ONLY ? withoutJustId(command) : command,
@@ -267,55 +284,20 @@ public final class ApplyPlanner {
             return new SlotCommand(claim.type(), RespCommand.of(kept), claim.slot());
         }
 
-        @Override
-        public void visit(CommandEffect.Split split) {
-            split.commands().forEach(command -> add(command, command.expectedReply()));
-        }
-
-        @Override
-        public void visit(CommandEffect.SwapDatabases swap) {
+        private void addSwap(CommandEffect.SwapDatabases swap) {
             // A copy has a name if it shares the target with other copies, whose keys a SWAPDB would move too. The
             // exception leads to a new full copy.
             if (selection.metadataKeys().isNamed() && swap.first() != swap.second()) {
                 throw new DivergenceException(
-                        "the source ran SWAPDB, which cannot be replayed because other syncs" + " share the target");
+                        "the source ran SWAPDB, which cannot be replayed because other syncs share the target");
             }
             // SWAPDB exists only outside a cluster, where everything counts as slot 0.
             addSwapCommands(commandsOf(0), swap);
         }
 
-        @Override
-        public void visit(CommandEffect.CrossSlot crossSlot) {
-            CommandEffect.CrossSlot adapted = crossSlot instanceof CommandEffect.Functions functions
-                    ? withConvertedPayload(functions)
-                    : crossSlot;
+        private void addCrossSlot(CommandEffect.CrossSlot effect) {
             endSlotLocalStep();
-            steps.add(new ApplyPlan.Step.CrossSlot(adapted, database));
-        }
-
-        @Override
-        public void visit(CommandEffect.NoOp nothing) {}
-
-        @Override
-        public void visit(CommandEffect.Framing framing) {
-            // Framing is SELECT, MULTI or EXEC, which the stream parser has already consumed.
-            throw new IllegalStateException(
-                    "Internal error: unexpected SELECT, MULTI or EXEC in a parsed transaction: " + framing);
-        }
-
-        @Override
-        public void visit(CommandEffect.SlotEvent event) {
-            throw new SlotsMovedException(Message.of("sync.slots.atomic-migration", unit.endOffset()));
-        }
-
-        @Override
-        public void visit(CommandEffect.Unknown unknown) throws RetryLaterException, InterruptedException {
-            recopyKeysOrStop(unknown.args(), unknown.reason(), unknown.syncAdvice());
-        }
-
-        @Override
-        public void visit(CommandEffect.Refused refused) {
-            throw streamStopped(refused.reason(), refused.syncAdvice());
+            steps.add(new ApplyPlan.Step.CrossSlot(effect, database));
         }
 
         private void recopyKeysOrStop(RespCommand command, String reason, String syncAdvice)
@@ -336,10 +318,10 @@ public final class ApplyPlanner {
         private List<TargetCommand> commandsOf(int slot) {
             if (!isMapMutable) {
                 commandsBySlot = new LinkedHashMap<>(commandsBySlot);
-                commandsBySlot.replaceAll((ignored, commands) -> new ArrayList<>(commands));
+                commandsBySlot.replaceAll((_, commands) -> new ArrayList<>(commands));
                 isMapMutable = true;
             }
-            return commandsBySlot.computeIfAbsent(slot, ignored -> new ArrayList<>());
+            return commandsBySlot.computeIfAbsent(slot, _ -> new ArrayList<>());
         }
 
         private OperatorNeededException streamStopped(String reason, String syncAdvice) {

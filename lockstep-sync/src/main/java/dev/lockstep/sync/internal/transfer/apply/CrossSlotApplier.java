@@ -16,6 +16,7 @@ import dev.lockstep.format.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.transfer.server.ExpiryQuery;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
+import dev.lockstep.sync.internal.transfer.target.Databases;
 import dev.lockstep.sync.internal.transfer.target.TargetNode;
 import dev.lockstep.sync.internal.transfer.target.TargetNodes;
 import dev.lockstep.sync.internal.transfer.target.TargetSweep;
@@ -61,12 +62,10 @@ public final class CrossSlotApplier {
         void enqueue(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException;
     }
 
-    private static final int ALL_DATABASES = -1;
-
     private final TargetNodes primaries;
     private final Supplier<BitSet> sourceSlots;
     private final KeySelection selection;
-    /** Runs before a command changes a function library. */
+    /** Runs before a command changes a function library, which no snapshot may then have. */
     private final Runnable onLibraryChange;
 
     /** @param sourceSlots supplies the current slots of the source shard */
@@ -80,59 +79,44 @@ public final class CrossSlotApplier {
 
     public void apply(ApplyPlan.Step.CrossSlot step, PartCommitter committer)
             throws RetryLaterException, InterruptedException {
-        step.effect().acceptCrossSlot(new CommandEffect.CrossSlotVisitor() {
-            @Override
-            public void visit(CommandEffect.Relocation relocation) throws RetryLaterException, InterruptedException {
-                relocate(relocation, step.database(), committer);
-            }
-
-            @Override
-            public void visit(CommandEffect.Transfer transfer) throws RetryLaterException, InterruptedException {
-                transfer(transfer, step.database(), committer);
-            }
-
-            @Override
-            public void visit(CommandEffect.Computation computation) throws RetryLaterException, InterruptedException {
-                compute(computation, step.database(), committer);
-            }
-
-            @Override
-            public void visit(CommandEffect.Flush flush) throws RetryLaterException, InterruptedException {
-                flush(sourceSlots.get(), flush.allDatabases() ? ALL_DATABASES : step.database(), committer);
-            }
-
-            @Override
-            public void visit(CommandEffect.FlushSlots flush) throws RetryLaterException, InterruptedException {
-                BitSet flushed = SlotRange.toSet(flush.slots());
+        int database = step.database();
+        switch (step.effect()) {
+            case CommandEffect.Relocation relocation -> relocate(relocation, database, committer);
+            case CommandEffect.Transfer transfer -> transfer(transfer, database, committer);
+            case CommandEffect.Computation computation -> compute(computation, database, committer);
+            case CommandEffect.Flush flush ->
+                flush(
+                        sourceSlots.get(),
+                        flush.allDatabases() ? Databases.ALL : new Databases.Only(database),
+                        committer);
+            case CommandEffect.FlushSlots(List<SlotRange> slots) -> {
+                BitSet flushed = SlotRange.toSet(slots);
                 flushed.and(sourceSlots.get());
-                flush(flushed, ALL_DATABASES, committer);
+                flush(flushed, Databases.ALL, committer);
             }
+            case CommandEffect.Functions functions -> changeLibraries(functions);
+        }
+    }
 
-            @Override
-            public void visit(CommandEffect.Functions functions) throws RetryLaterException, InterruptedException {
-                // If several sync jobs share the target, no job may replace or remove the libraries of another.
-                if (!SharedLibraries.shouldForward(primaries, functions.args())) {
-                    return;
-                }
-                // Turns off the removal of libraries that no snapshot contains, since this command may add such a
-                // library.
-                onLibraryChange.run();
-                for (TargetNode primary : primaries.all()) {
-                    applyFunctionCommand(functions, primary);
-                }
+    private void changeLibraries(CommandEffect.Functions functions) throws RetryLaterException, InterruptedException {
+        // If several copies share the target, none may replace or remove the libraries of another.
+        if (SharedLibraries.shouldForward(primaries, functions.args())) {
+            onLibraryChange.run();
+            for (TargetNode primary : primaries.all()) {
+                applyFunctionCommand(functions, primary);
             }
-        });
+        }
     }
 
     /**
      * Deletes the keys of these slots. Skips each slot whose checkpoint has reached this flush, since that slot was flushed already and may
      * hold later writes. Flushing any other slot a second time is safe.
      */
-    private void flush(BitSet slotsToFlush, int database, PartCommitter committer)
+    private void flush(BitSet slotsToFlush, Databases databases, PartCommitter committer)
             throws RetryLaterException, InterruptedException {
         committer.beginPartForAllSlots();
         new TargetSweep(primaries, slotsToFlush, selection)
-                .deleteAll(database, slot -> committer.isApplied(primaries.isSharded() ? slot : 0));
+                .deleteAll(databases, slot -> committer.isApplied(primaries.isSharded() ? slot : 0));
     }
 
     /**
@@ -262,7 +246,7 @@ public final class CrossSlotApplier {
     /** The nodes of a target may run different releases, so one may misread another's payload. */
     private byte[] forOtherNode(DatabaseKey key, byte[] payload) {
         try {
-            return DumpPayload.forTarget(payload, primaries.format(), Set.of(), warning -> {});
+            return DumpPayload.forTarget(payload, primaries.format(), Set.of(), _ -> {});
         } catch (OperatorNeededException e) {
             throw SnapshotInspector.errorForKey(key.database(), key.bytes(), e);
         }

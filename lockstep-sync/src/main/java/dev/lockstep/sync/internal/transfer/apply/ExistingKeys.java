@@ -11,6 +11,7 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.transfer.server.Reply;
 import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import dev.lockstep.sync.internal.transfer.state.TargetLease;
+import dev.lockstep.sync.internal.transfer.target.Databases;
 import dev.lockstep.sync.internal.transfer.target.ReplicaWait;
 import dev.lockstep.sync.internal.transfer.target.TargetAccess;
 import dev.lockstep.sync.internal.transfer.target.TargetKeyScan;
@@ -65,8 +66,8 @@ public final class ExistingKeys {
     }
 
     public void remove() throws RetryLaterException, InterruptedException {
-        // -1: in all databases
-        new TargetSweep(primaries, SlotSets.all(), targetAccess.selection()).deleteAll(-1);
+
+        new TargetSweep(primaries, SlotSets.all(), targetAccess.selection()).deleteAll(Databases.ALL);
     }
 
     /**
@@ -120,7 +121,7 @@ public final class ExistingKeys {
                     .toList();
             hasStagedKeys |= page.size() < scannedKeys.size();
             if (example == null && !page.isEmpty()) {
-                example = KeyText.abbreviate(page.get(0));
+                example = KeyText.abbreviate(page.getFirst());
                 database = pageDatabase;
             }
             keys += page.size();
@@ -203,7 +204,7 @@ public final class ExistingKeys {
                     && !failure.isTransient()) {
                 // FLUSHALL is renamed or not permitted, so the server discards the transaction.
                 node.awaitOrError(execReply, RespCommand.of("EXEC"));
-                new TargetSweep(primaries, SlotSets.all(), KeySelection.ALL).deleteAll(-1);
+                new TargetSweep(primaries, SlotSets.all(), KeySelection.ALL).deleteAll(Databases.ALL);
                 return;
             }
             node.await(flushReply, RespCommand.of("FLUSHALL"));

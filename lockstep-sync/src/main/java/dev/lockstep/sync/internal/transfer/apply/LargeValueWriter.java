@@ -96,7 +96,7 @@ public final class LargeValueWriter {
 
     /** For a caller that builds no values. */
     public LargeValueWriter(SlotRouting routing, KeySelection selection) {
-        this(routing, selection, slot -> new ReentrantLock(), warning -> {});
+        this(routing, selection, slot -> new ReentrantLock(), _ -> {});
     }
 
     /** @param locks gives the lock of a source slot's temporary key */
@@ -424,7 +424,7 @@ public final class LargeValueWriter {
         for (int i = 0; i < replies.size(); i++) {
             node.requireSuccess(replies.get(i), transaction.get(i));
         }
-        List<Reply> results = replies.get(replies.size() - 1).elements();
+        List<Reply> results = replies.getLast().elements();
         for (int i = 0; i < results.size(); i++) {
             if (results.get(i) instanceof Reply.Failure failure
                     && failure.text().endsWith("no such key")) {

@@ -56,7 +56,7 @@ public final class ModuleTypeProbe {
                 ascii("RESTORE"), probeKey, ascii("1"), value.bytes(), ascii("REPLACE"), ascii("ABSTTL"));
         RespCommand unlink =
                 RespCommand.of(ascii("UNLINK"), probeKey); // in import mode Valkey keeps even an expired key
-        if (primary.connection().callAll(List.of(restore, unlink)).get(0) instanceof Reply.Failure failure
+        if (primary.connection().callAll(List.of(restore, unlink)).getFirst() instanceof Reply.Failure failure
                 && isUnsupportedTypeError(failure.text())) {
             throw new OperatorNeededException("the value " + describeUnsupportedType(type));
         }

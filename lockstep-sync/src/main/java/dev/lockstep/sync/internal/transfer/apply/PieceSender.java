@@ -40,7 +40,7 @@ final class PieceSender implements ConvertedValue.CommandSink {
         if (admission != null && admission.appliesTo(primary)) {
             admission.admitCommand(primary, RespCommand.of(args.toArray(byte[][]::new)), this::drain);
         }
-        unsentNames.add(args.get(0));
+        unsentNames.add(args.getFirst());
         long bytes = unsent.length();
         for (byte[] arg : args) {
             bytes += arg.length;

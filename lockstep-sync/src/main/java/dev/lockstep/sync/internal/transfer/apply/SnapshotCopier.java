@@ -121,7 +121,7 @@ public final class SnapshotCopier {
     private boolean mayOverwrite = true;
     private boolean unlinksFirst;
     private ValueProgress valueProgress = ValueProgress.NONE;
-    private LongConsumer readObserver = position -> {};
+    private LongConsumer readObserver = _ -> {};
 
     /** Where the item begins whose end the cursor is looking for; {@code Long.MAX_VALUE} once it is found. */
     private long scanStart;

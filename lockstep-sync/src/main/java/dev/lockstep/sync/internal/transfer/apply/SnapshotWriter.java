@@ -150,7 +150,7 @@ public final class SnapshotWriter {
             batch.sendHead();
             long[] sentBytes = {0};
             value.writeTo((data, length) -> {
-                primary.send(primary.link().buffer(length).writeBytes(data, 0, length), 0, ignored -> {});
+                primary.send(primary.link().buffer(length).writeBytes(data, 0, length), 0, _ -> {});
                 sentBytes[0] += length;
                 progress.onSent((double) sentBytes[0] / value.length());
             });
@@ -255,7 +255,7 @@ public final class SnapshotWriter {
                     chunk.release();
                 }
             }
-            primary.send(chunk, 0, ignored -> {});
+            primary.send(chunk, 0, _ -> {});
             progress.onSent(payload.writtenFraction());
         }
     }

@@ -43,13 +43,12 @@ public record TargetCommand(int database, RespCommand args, ExpectedReply expect
         if (reply instanceof Reply.Count number) {
             return expected.allowsInteger(number.value())
                     ? null
-                    : new Mismatch("the command had no effect on" + " the target");
+                    : new Mismatch("the command had no effect on the target");
         }
         if (reply instanceof Reply.Nil) {
             return expected.allowsNull() ? null : new Mismatch("the command returned nil on the target");
         }
-        if (reply instanceof Reply.Many array) {
-            List<Reply> elements = array.elements();
+        if (reply instanceof Reply.Many(List<Reply> elements)) {
             if (elements.contains(Reply.Nil.NIL) && args.argEquals(0, "XCLAIM")) {
                 return new Mismatch("a deleted stream entry is still pending on the target");
             }
@@ -64,7 +63,7 @@ public record TargetCommand(int database, RespCommand args, ExpectedReply expect
             return new Mismatch(
                     lacksField
                             ? "the hash field does not exist on the target"
-                            : "the command had no" + " effect on" + " the target",
+                            : "the command had no effect on the target",
                     lacksField);
         }
         return null;

@@ -6,7 +6,7 @@ import dev.lockstep.format.internal.failure.RetryLaterException;
 @FunctionalInterface
 public interface ValueProgress {
 
-    ValueProgress NONE = fraction -> {};
+    ValueProgress NONE = _ -> {};
 
     /** @param fraction how much of the value has been sent, from 0 to 1 */
     void onSent(double fraction) throws RetryLaterException, InterruptedException;

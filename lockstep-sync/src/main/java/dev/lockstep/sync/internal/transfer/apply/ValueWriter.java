@@ -121,7 +121,7 @@ public final class ValueWriter {
                             && !DumpPayload.mayNeedModule(command.view(3))
                             && largeValues.optionalCommands().unlinksBeforeOverwrite());
             byDatabase
-                    .computeIfAbsent(value.key().database(), ignored -> new ArrayList<>())
+                    .computeIfAbsent(value.key().database(), _ -> new ArrayList<>())
                     .add(write);
             bytes += write.command().totalBytes();
             if (bytes >= MAX_BATCH_BYTES) {
@@ -166,7 +166,7 @@ public final class ValueWriter {
         for (Write write : writes) {
             if (write.command().totalBytes() >= LargeKeyFailures.LARGE_BYTES) {
                 largeWriteCompletions
-                        .computeIfAbsent(write.primary(), ignored -> new ArrayList<>())
+                        .computeIfAbsent(write.primary(), _ -> new ArrayList<>())
                         .add(write.primary()
                                 .trackLargeWrite(write.key(), write.command().totalBytes()));
             }

@@ -167,7 +167,7 @@ public final class ChangeFeed implements AutoCloseable {
             if (streaming) {
                 ByteBuf request = link.buffer(64);
                 command.writeTo(request);
-                link.send(request, 0, none -> {});
+                link.send(request, 0, _ -> {});
             } else {
                 streaming = true;
                 link.stream(command, this::onBytes);

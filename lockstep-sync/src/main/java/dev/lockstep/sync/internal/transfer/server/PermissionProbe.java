@@ -26,9 +26,16 @@ public record PermissionProbe(ServerConnection server) {
     private static final Set<String> NOT_QUEUED = Set.of("multi", "exec", "psync", "replconf");
 
     private static final Pattern UNKNOWN_COMMAND = Pattern.compile("(?i)not found|unknown (sub)?command");
-    private static final Pattern UNUSABLE_COMMAND = Pattern.compile("(?i)^NOPERM|no permissions|wrong number of arguments");
+    private static final Pattern UNUSABLE_COMMAND =
+            Pattern.compile("(?i)^NOPERM|no permissions|wrong number of arguments");
 
-    private enum Verdict { PERMITTED, KEY_DENIED, DENIED, ABSENT, UNKNOWN }
+    private enum Verdict {
+        PERMITTED,
+        KEY_DENIED,
+        DENIED,
+        ABSENT,
+        UNKNOWN
+    }
 
     /** The name of a command in an ACL. {@code CLIENT} has its subcommand, since a service grants only some of them. */
     public static String aclName(RespCommand command) {
@@ -42,7 +49,8 @@ public record PermissionProbe(ServerConnection server) {
      */
     public ServerFacts.Permissions classify(@Nullable String user, List<RespCommand> commands)
             throws RetryLaterException, InterruptedException {
-        boolean hasDryRun = user != null && !(server.callOrError(dryRun(user, RespCommand.of("PING"))) instanceof Reply.Failure);
+        boolean hasDryRun =
+                user != null && !(server.callOrError(dryRun(user, RespCommand.of("PING"))) instanceof Reply.Failure);
         if (!hasDryRun && !beginTransaction()) {
             // Nothing can be probed, so only MULTI is reported as denied.
             return new ServerFacts.Permissions(user, false, List.of("multi"), List.of(), List.of());
@@ -63,15 +71,21 @@ public record PermissionProbe(ServerConnection server) {
         if (!hasDryRun) {
             server.callOrError("DISCARD");
         }
-        Function<Verdict, List<String>> with = verdict -> names.getOrDefault(verdict, List.of()).stream().distinct().toList();
-        return new ServerFacts.Permissions(user, names.containsKey(Verdict.KEY_DENIED), with.apply(Verdict.DENIED),
-                with.apply(Verdict.ABSENT), with.apply(Verdict.UNKNOWN));
+        Function<Verdict, List<String>> with = verdict ->
+                names.getOrDefault(verdict, List.of()).stream().distinct().toList();
+        return new ServerFacts.Permissions(
+                user,
+                names.containsKey(Verdict.KEY_DENIED),
+                with.apply(Verdict.DENIED),
+                with.apply(Verdict.ABSENT),
+                with.apply(Verdict.UNKNOWN));
     }
 
     private static Verdict verdictOf(Reply reply, boolean isDryRun) {
         return switch (reply) {
             // A cluster node checks slots after the name and the permissions.
-            case Reply.Failure failure when failure.code().isRedirect() || failure.text().startsWith("CROSSSLOT") -> Verdict.PERMITTED;
+            case Reply.Failure failure
+            when failure.code().isRedirect() || failure.text().startsWith("CROSSSLOT") -> Verdict.PERMITTED;
             case Reply _ when textOf(reply).contains("permissions to access") -> Verdict.KEY_DENIED;
             case Reply.Failure failure when !isDryRun && failure.is(ErrorCode.NOPERM) -> Verdict.DENIED;
             case Reply.Failure(String text) -> UNKNOWN_COMMAND.matcher(text).find() ? Verdict.ABSENT : Verdict.UNKNOWN;
@@ -82,21 +96,29 @@ public record PermissionProbe(ServerConnection server) {
     /** The replies to queuing these commands, in one round trip; none if the server does not queue. */
     public List<Reply> queueAll(List<RespCommand> commands) throws RetryLaterException, InterruptedException {
         // A harmless command goes first, since a proxy might run the commands at once.
-        boolean queues = beginTransaction() && "QUEUED".equals(server.callOrError("INFO", "server").string());
+        boolean queues = beginTransaction()
+                && "QUEUED".equals(server.callOrError("INFO", "server").string());
         return queues ? server.callAll(commands) : List.of();
     }
 
     /** The replies to {@code ACL DRYRUN} of these commands, in one round trip; none if the server refuses that. */
-    public List<Reply> dryRunAll(String user, List<RespCommand> commands) throws RetryLaterException, InterruptedException {
-        return "OK".equals(server.callOrError(dryRun(user, RespCommand.of("PING"))).string())
-                ? server.callAll(commands.stream().map(command -> dryRun(user, command)).toList())
+    public List<Reply> dryRunAll(String user, List<RespCommand> commands)
+            throws RetryLaterException, InterruptedException {
+        return "OK"
+                        .equals(server.callOrError(dryRun(user, RespCommand.of("PING")))
+                                .string())
+                ? server.callAll(
+                        commands.stream().map(command -> dryRun(user, command)).toList())
                 : List.of();
     }
 
     /** The refusal in a reply of {@link #queueAll} or {@link #dryRunAll}; null if the command is permitted. */
     public static @Nullable String refusalIn(Reply reply) {
         String text = textOf(reply);
-        return UNUSABLE_COMMAND.matcher(text).find() || UNKNOWN_COMMAND.matcher(text).find() ? text : null;
+        return UNUSABLE_COMMAND.matcher(text).find()
+                        || UNKNOWN_COMMAND.matcher(text).find()
+                ? text
+                : null;
     }
 
     private boolean beginTransaction() throws RetryLaterException, InterruptedException {

@@ -39,7 +39,8 @@ public final class Primaries<K, C extends Primaries.Connection> implements Itera
     /** Returns the removed connections, without closing them. */
     public List<C> removeIf(BiPredicate<K, C> condition) {
         List<C> removed = new ArrayList<>();
-        if (byKey.entrySet().removeIf(entry -> condition.test(entry.getKey(), entry.getValue()) && removed.add(entry.getValue()))) {
+        if (byKey.entrySet()
+                .removeIf(entry -> condition.test(entry.getKey(), entry.getValue()) && removed.add(entry.getValue()))) {
             all = List.copyOf(byKey.values());
         }
         return removed;

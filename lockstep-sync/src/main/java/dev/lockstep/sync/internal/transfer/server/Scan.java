@@ -54,7 +54,8 @@ public final class Scan {
     }
 
     public List<byte[]> next(ServerConnection node, int count) throws RetryLaterException, InterruptedException {
-        Reply reply = node.callInDatabase(database, List.of(command(count)), _ -> false).getFirst();
+        Reply reply = node.callInDatabase(database, List.of(command(count)), _ -> false)
+                .getFirst();
         return advance(ScanPage.of(reply, node.node()));
     }
 

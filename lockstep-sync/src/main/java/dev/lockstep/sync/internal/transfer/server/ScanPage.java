@@ -14,7 +14,6 @@ public record ScanPage(String cursor, List<byte[]> keys) {
     /** The cursor of the first page. */
     public static final String START = "0";
 
-
     /** @throws OperatorNeededException if the reply has no cursor */
     public static ScanPage of(Reply reply, NodeAddress node) {
         List<Reply> parts = reply.elements();

@@ -109,7 +109,7 @@ public final class ServerAccess implements AutoCloseable {
                 Deployment.parse((mode == Deployment.Mode.CLUSTER ? "redis-cluster" : "redis") + "://source.invalid");
         List<Shard> shards = new ArrayList<>();
         versions.forEach((name, version) -> {
-            Node lost = new Node(deployment.seeds().get(0), null, null, false, "lost", version, false);
+            Node lost = new Node(deployment.seeds().getFirst(), null, null, false, "lost", version, false);
             shards.add(new Shard(name, List.of(), 0, null, List.of(lost)));
         });
         return onNewLoops(
@@ -231,7 +231,7 @@ public final class ServerAccess implements AutoCloseable {
 
     /** @param timeout for the connection, and for each reply */
     public ServerConnection probe(NodeAddress node, Duration timeout) throws RetryLaterException, InterruptedException {
-        return new ServerConnection(await(openLink(node, PROBE_CLIENT_NAME, reason -> {}), node, timeout), timeout);
+        return new ServerConnection(await(openLink(node, PROBE_CLIENT_NAME, _ -> {}), node, timeout), timeout);
     }
 
     /** Asks these nodes one after another, each on a new connection. */
@@ -253,14 +253,14 @@ public final class ServerAccess implements AutoCloseable {
      */
     public ServerConnection connect(Node node, String name, Duration timeout)
             throws RetryLaterException, InterruptedException {
-        return connect(List.of(node), name, timeout).get(0);
+        return connect(List.of(node), name, timeout).getFirst();
     }
 
     /** Connects to these nodes in parallel. If one connection fails, all are closed. */
     public List<ServerConnection> connect(List<Node> nodes, String name, Duration timeout)
             throws RetryLaterException, InterruptedException {
         List<CompletableFuture<ServerLink>> links = nodes.stream()
-                .map(node -> openLink(node.address(), name, reason -> {}))
+                .map(node -> openLink(node.address(), name, _ -> {}))
                 .toList();
         List<ServerConnection> connections = new ArrayList<>();
         initializeAllOrClose(links, i -> {

@@ -33,7 +33,6 @@ public final class ServerConnection implements Primaries.Connection {
     /** How many times per timeout {@link #awaitAll} checks whether any bytes were sent or received. */
     private static final int PROGRESS_CHECKS = 10;
 
-
     private final ServerLink link;
     private final Duration timeout;
 
@@ -51,7 +50,8 @@ public final class ServerConnection implements Primaries.Connection {
         return link.isLost();
     }
 
-    @Override public RoundTripTime roundTripTime() {
+    @Override
+    public RoundTripTime roundTripTime() {
         return link.roundTripTime();
     }
 
@@ -244,9 +244,6 @@ public final class ServerConnection implements Primaries.Connection {
             call(RespCommand.select(0));
         }
     }
-
-
-
 
     /** The databases that have keys. */
     public List<Keyspace> keyspace() throws RetryLaterException, InterruptedException {

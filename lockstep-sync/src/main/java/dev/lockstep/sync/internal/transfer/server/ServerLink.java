@@ -96,7 +96,7 @@ public final class ServerLink {
     private final ArrayDeque<CompletableFuture<Reply>> pending = new ArrayDeque<>();
 
     private @Nullable Runnable onReady;
-    
+
     private @Nullable Message closeReason;
     private @Nullable RequestWrapper wrapper;
     /** Maps the size of a socket read to the nanoseconds until the next one. */
@@ -118,30 +118,30 @@ public final class ServerLink {
     private final AtomicLong lastUnsentBytes = new AtomicLong();
 
     private enum State {
-OPEN,
-/** Closed, perhaps with requests that the server has not answered. */
-LOST,
-CLOSED_WITH_NOTHING_PENDING
-}
+        OPEN,
+        /** Closed, perhaps with requests that the server has not answered. */
+        LOST,
+        CLOSED_WITH_NOTHING_PENDING
+    }
 
-/** What the server owes for one write. */
-private sealed interface Expected {}
+    /** What the server owes for one write. */
+    private sealed interface Expected {}
 
-/** Outstanding replies, and their receiver. */
-private static final class Replies implements Expected {
-final Consumer<Reply> receiver;
-int missing;
+    /** Outstanding replies, and their receiver. */
+    private static final class Replies implements Expected {
+        final Consumer<Reply> receiver;
+        int missing;
 
-Replies(Consumer<Reply> receiver, int missing) {
-this.receiver = receiver;
-this.missing = missing;
-}
-}
+        Replies(Consumer<Reply> receiver, int missing) {
+            this.receiver = receiver;
+            this.missing = missing;
+        }
+    }
 
-/** All further input, undecoded. It never leaves the queue. */
-private record RawInput(Consumer<ByteBuf> receiver) implements Expected {}
+    /** All further input, undecoded. It never leaves the queue. */
+    private record RawInput(Consumer<ByteBuf> receiver) implements Expected {}
 
-ServerLink(Channel channel, NodeAddress node, Listener listener, LongSupplier nanoClock, ReadPacer pacer) {
+    ServerLink(Channel channel, NodeAddress node, Listener listener, LongSupplier nanoClock, ReadPacer pacer) {
         this.pacer = pacer;
         this.nanoClock = nanoClock;
         this.roundTrips = new RoundTripEstimator(nanoClock);
@@ -249,8 +249,8 @@ ServerLink(Channel channel, NodeAddress node, Listener listener, LongSupplier na
     }
 
     private void pingIfIdle() {
-        if (!usedSinceIdleCheck && !isInTransaction && !mayEndMidRequest && expected.isEmpty() ) {
-            sendCommand(RespCommand.of("PING"), reply -> {});
+        if (!usedSinceIdleCheck && !isInTransaction && !mayEndMidRequest && expected.isEmpty()) {
+            sendCommand(RespCommand.of("PING"), _ -> {});
         }
         usedSinceIdleCheck = false;
     }
@@ -322,10 +322,12 @@ ServerLink(Channel channel, NodeAddress node, Listener listener, LongSupplier na
     }
 
     private void onLoopShutDown() {
-if (state == State.OPEN) { state = State.LOST; }
-}
+        if (state == State.OPEN) {
+            state = State.LOST;
+        }
+    }
 
-private ByteBuf encoded(RespCommand command) {
+    private ByteBuf encoded(RespCommand command) {
         ByteBuf request = buffer(128);
         command.writeTo(request);
         return request;
@@ -352,7 +354,8 @@ private ByteBuf encoded(RespCommand command) {
         usedSinceIdleCheck = true;
         mayEndMidRequest = replies == null;
         if (wrapper != null) {
-            RequestWrapper.Wrapped wrapped = wrapper.wrap(requests, replies instanceof Replies batch ? batch.receiver : _ -> {});
+            RequestWrapper.Wrapped wrapped =
+                    wrapper.wrap(requests, replies instanceof Replies batch ? batch.receiver : _ -> {});
             flush(
                     wrapped.requests(),
                     wrapped.replies() == 0 ? null : new Replies(wrapped.receiver(), wrapped.replies()));
@@ -393,7 +396,8 @@ private ByteBuf encoded(RespCommand command) {
         try {
             while (bytes.isReadable() && !isLost() && error == null) {
                 Expected first = expected.peek();
-if (first instanceof RawInput raw) { raw.receiver().accept(bytes);
+                if (first instanceof RawInput raw) {
+                    raw.receiver().accept(bytes);
                     bytes.skipBytes(bytes.readableBytes());
                 } else if (!dispatchReply(bytes, (Replies) first)) {
                     return;

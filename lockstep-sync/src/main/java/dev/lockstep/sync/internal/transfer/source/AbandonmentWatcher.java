@@ -60,7 +60,8 @@ public final class AbandonmentWatcher implements AutoCloseable {
      */
     private final SourceMoveDetector addressMoves;
 
-    private final Thread thread = new Thread(this::pollUntilClosed, "lockstep-abandonment");
+    private final Thread thread =
+            Thread.ofPlatform().daemon().name("lockstep-abandonment").unstarted(this::pollUntilClosed);
 
     /** By the address of the former primary. */
     private final Map<NodeAddress, PrimaryPair> pairs = new HashMap<>();
@@ -90,7 +91,6 @@ public final class AbandonmentWatcher implements AutoCloseable {
     public static AbandonmentWatcher start(ServerAccess source, String commandName, LongSupplier nanoClock) {
         AbandonmentWatcher watcher = new AbandonmentWatcher(source, commandName, nanoClock);
         if (watcher.isStandalone()) {
-            watcher.thread.setDaemon(true);
             watcher.thread.start();
         }
         return watcher;
@@ -113,7 +113,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
 
     private void pollAddressAndPrimaries() throws InterruptedException {
         try {
-            Node followed = source.shards().get(0).primary();
+            Node followed = source.shards().getFirst().primary();
             if (followed != null && source.deployment().seeds().contains(followed.address())) {
                 addressMoves.pollIfDue(followed, nanoClock.getAsLong());
             }
@@ -127,7 +127,7 @@ public final class AbandonmentWatcher implements AutoCloseable {
 
     /** Checks both cases, and updates {@code problem}. */
     private synchronized void poll() throws InterruptedException {
-        Shard shard = isStandalone() ? source.shards().get(0) : null;
+        Shard shard = isStandalone() ? source.shards().getFirst() : null;
         Node followed = shard == null ? null : shard.primary();
         if (shard == null || followed == null) {
             return; // the verdict stands until the next primary is known

@@ -151,7 +151,7 @@ public final class PrimaryPoller implements AutoCloseable {
     /** Ignores a failure, because the topology reports an unreachable primary. */
     private void connect(NodeAddress primary) {
         connecting = true;
-        opener.open(loop, primary, CLIENT_NAME, reason -> {})
+        opener.open(loop, primary, CLIENT_NAME, _ -> {})
                 .whenCompleteAsync(
                         (opened, failure) -> {
                             connecting = false;

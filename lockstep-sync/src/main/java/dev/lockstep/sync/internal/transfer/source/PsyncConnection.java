@@ -68,6 +68,13 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     private static final int FIRST_ACKNOWLEDGEMENTS = 20;
     private static final int FIRST_ACKNOWLEDGEMENT_MILLIS = 50;
 
+    private enum Stage {
+        HANDSHAKE,
+        /** From +FULLRESYNC on, also while the node prepares the snapshot. */
+        SNAPSHOT,
+        STREAM
+    }
+
     private final NodeAddress node;
     private final EventLoop loop;
     private final Spool spool;
@@ -82,8 +89,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     private final PsyncDecoder decoder = new PsyncDecoder(this);
     private @Nullable ServerLink link;
     private @Nullable Generation generation;
-    private boolean receivingSnapshot;
-    private boolean streaming;
+    private Stage stage = Stage.HANDSHAKE;
     private boolean hasReceived;
     private int silentTicks;
     /** The silent ticks in which the node had data to send. */
@@ -184,7 +190,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (commands.isEmpty()) {
             psyncWhenFit();
         } else {
-            sendThen(commands.get(0), () -> sendHandshake(commands.subList(1, commands.size())));
+            sendThen(commands.getFirst(), () -> sendHandshake(commands.subList(1, commands.size())));
         }
     }
 
@@ -277,7 +283,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
     }
 
     private void reportIfUnanswered() {
-        if (!isEnded() && !streaming && !receivingSnapshot) {
+        if (!isEnded() && stage == Stage.HANDSHAKE) {
             listener.onPaused(PsyncRefusal.unanswered(node));
         }
     }
@@ -295,7 +301,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             Message reason = full ? Message.from(e) : describeWriteFailure(e);
             if (generation != null && generation != spool.current()) { // its reader has discarded it
                 close(Message.of("sync.link.full-copy-needed"));
-            } else if (receivingSnapshot) {
+            } else if (stage == Stage.SNAPSHOT) {
                 owner.stop(describeAbortedCopy(e, reason.toString()));
             } else {
                 owner.pause(Message.of("sync.psync.paused", node, reason), full);
@@ -335,7 +341,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
                 : node + " rejected a partial resync from offset " + before.endOffset()
                         + " and started a full resync with replication ID " + replicationId.substring(0, 8)
                         + " at offset " + offset;
-        receivingSnapshot = true;
+        stage = Stage.SNAPSHOT;
         Generation newGeneration = spool.beginCopy(replicationId, offset);
         generation = newGeneration;
         LOG.debug("Full resynchronization from {}, waiting for its snapshot: {}", node, reason);
@@ -404,8 +410,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
                         current.endOffset(),
                         serverOffset,
                         settings.wallClockMillis().getAsLong());
-        receivingSnapshot = false;
-        streaming = true;
+        stage = Stage.STREAM;
         owner.nodes().clearAvoided();
         link().paceStreamReads();
         LOG.debug("Receiving the replication stream of {} from offset {}", node, current.endOffset());
@@ -430,7 +435,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         String offset = isReplica ? Long.toString(current.endOffset()) : "0";
         ByteBuf request = link().buffer(64);
         RespCommand.of("REPLCONF", "ACK", offset).writeTo(request);
-        link().send(request, 0, reply -> {});
+        link().send(request, 0, _ -> {});
     }
 
     @Override
@@ -453,7 +458,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
             leaveDetached();
             return;
         }
-        if (streaming) {
+        if (stage == Stage.STREAM) {
             owner.resetBackoff();
             acknowledge(generation());
         }
@@ -470,7 +475,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         }
         // The ACKs suspend TCP keepalive, and without epoll the kernel retransmits them for minutes.
         boolean missesData = silentTicks > 0
-                && streaming
+                && stage == Stage.STREAM
                 && owner.nodes().isAhead(node, generation().endOffset());
         ticksMissingData = missesData ? ticksMissingData + 1 : 0;
         if (ticksMissingData >= MIN_SILENT_TICKS
@@ -480,7 +485,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         // A frozen server closes no connection. A healthy one may be silent for repl-ping-replica-period, 10 s.
         // The server can resume a stream but not a snapshot, so wait out a short outage during a snapshot.
         boolean waitsForSnapshot =
-                receivingSnapshot && millis < owner.keepAliveTimeout().toMillis();
+                stage == Stage.SNAPSHOT && millis < owner.keepAliveTimeout().toMillis();
         return silentTicks >= MIN_SILENT_TICKS
                         && !waitsForSnapshot
                         && !owner.nodes().isReachable(node)
@@ -533,8 +538,8 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         Message withNode = reason.toString().contains(node.toString())
                 ? reason
                 : Message.join(Message.Separator.COLON, Message.verbatim(node.toString()), reason);
-        Message text = receivingSnapshot ? PsyncRefusal.brokenSnapshot(node, reason, saveFailed) : withNode;
-        if (streaming || receivingSnapshot) {
+        Message text = stage == Stage.SNAPSHOT ? PsyncRefusal.brokenSnapshot(node, reason, saveFailed) : withNode;
+        if (stage != Stage.HANDSHAKE) {
             owner.onConnectionLost(text);
         } else {
             owner.onRefused(text);
@@ -547,7 +552,7 @@ final class PsyncConnection implements ServerLink.Listener, PsyncDecoder.PsyncHa
         if (link != null) {
             link.close();
         }
-        if (receivingSnapshot && generation != null && !generation.canContinue()) {
+        if (stage == Stage.SNAPSHOT && generation != null && !generation.canContinue()) {
             spool.abandon(generation, reason);
         }
     }

@@ -182,7 +182,7 @@ public final class PsyncSource implements AutoCloseable {
             return;
         }
         CompletableFuture<ServerLink> link =
-                opener.open(loop, primary.address(), ServerAccess.PROBE_CLIENT_NAME, reason -> {});
+                opener.open(loop, primary.address(), ServerAccess.PROBE_CLIENT_NAME, _ -> {});
         CompletableFuture<Reply> reply = link.thenCompose(open -> open.call(RespCommand.of("INFO")));
         loop.schedule(() -> reply.cancel(false), PRIMARY_INFO_TIMEOUT_SECONDS, TimeUnit.SECONDS);
         reply.whenCompleteAsync(

@@ -24,7 +24,7 @@ public final class Sentinels implements AutoCloseable {
             throws InterruptedException {
         Deployment deployment = source.deployment();
         ServerAccess access = source.withLoginOf(
-                deployment.sentinelAsServer(deployment.seeds().get(0)));
+                deployment.sentinelAsServer(deployment.seeds().getFirst()));
         List<NodeAddress> known = new ArrayList<>(deployment.seeds());
         for (int i = 0; i < known.size(); i++) {
             if (source.isStray(known.get(i))) {

@@ -62,11 +62,8 @@ public final class Spool implements AutoCloseable {
         this.folder = folder;
         this.lock = lock;
         this.pollsFile = new PollsFile(folder.resolve("polls"));
-        this.housekeeping = Executors.newSingleThreadExecutor(task -> {
-            Thread thread = new Thread(task, "lockstep-spool");
-            thread.setDaemon(true);
-            return thread;
-        });
+        this.housekeeping = Executors.newSingleThreadExecutor(
+                Thread.ofPlatform().daemon().name("lockstep-spool").factory());
         this.shared = new Shared(
                 new SpoolSpace(limits.maxBytes()), limits.segmentBytes(), limits.marginBytes(), this::runInBackground);
     }

@@ -57,12 +57,12 @@ public record SpoolRecord(StreamStart origin, long snapshotBytes, String id, Lis
     }
 
     String replicationId() {
-        return lineage.get(lineage.size() - 1).replicationId();
+        return lineage.getLast().replicationId();
     }
 
     /** The latest replication ID that begins at or before an offset. */
     String replicationIdAt(long offset) {
-        String replicationId = lineage.get(0).replicationId();
+        String replicationId = lineage.getFirst().replicationId();
         for (Section section : lineage) {
             replicationId = section.from() <= offset ? section.replicationId() : replicationId;
         }

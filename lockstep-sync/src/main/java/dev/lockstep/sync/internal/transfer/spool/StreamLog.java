@@ -79,7 +79,7 @@ final class StreamLog implements StreamBytes {
         for (int i = 0; i + 1 < starts.size(); i++) {
             log.segments.add(StreamSegment.openSealed(folder, starts.get(i), starts.get(i + 1)));
         }
-        StreamSegment last = new StreamSegment(folder, starts.get(starts.size() - 1));
+        StreamSegment last = new StreamSegment(folder, starts.getLast());
         String warning = last.recover();
         if (warning != null) {
             log.recoveryWarnings.add(warning);
@@ -107,7 +107,7 @@ final class StreamLog implements StreamBytes {
     }
 
     private synchronized StreamSegment last() {
-        return segments.get(segments.size() - 1);
+        return segments.getLast();
     }
 
     /**

@@ -11,8 +11,8 @@ import java.util.Map;
 
 /**
  * Records in a target which processes should be copying into it, so that a backup of that target can distinguish a crashed copy from a
- * finished one. A target has either one unnamed copy or several named ones. A copy may be split among several processes, its members, each
- * of which renews an expiring lease key. The fields are in the copy's checkpoint hash of slot 0, where older releases ignore them.
+ * finished one. A target has either one unnamed copy or several named ones. Each member of a copy renews a lease of its own. The fields are
+ * in the copy's checkpoint hash of slot 0, whose readers ignore the fields that they do not know.
  */
 public final class CopyLiveness {
 
@@ -85,7 +85,8 @@ public final class CopyLiveness {
                 writers.add(new Writer(
                         metadataKeys,
                         member,
-                        node.call("PTTL", new MemberKeys(metadataKeys, member).leaseOwnerKey()).number(0)
+                        node.call("PTTL", new MemberKeys(metadataKeys, member).leaseOwnerKey())
+                                        .number(0)
                                 > LeaseRenewalDetector.LEASE_MILLIS / 2));
             }
         }

@@ -6,7 +6,7 @@ import dev.lockstep.sync.internal.transfer.server.ServerConnection;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/** Reads and writes metadata of a copy in the target, in hash fields that older releases ignore. Confined to one thread. */
+/** Reads and writes metadata of a copy in the target. Confined to one thread. */
 public final class CopyMetadata {
     /* They are fields of the checkpoints' hash of slot 0. Every release reads only the fields of that hash that it knows, and removes
      * the hash at a cut-over. */

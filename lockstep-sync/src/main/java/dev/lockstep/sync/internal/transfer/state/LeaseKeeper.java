@@ -39,8 +39,7 @@ public final class LeaseKeeper implements AutoCloseable {
         this.targetAccess = targetAccess;
         this.lease = lease;
         this.options = options;
-        this.thread = new Thread(this::renewUntilStopped, "lockstep-keeper");
-        thread.setDaemon(true);
+        this.thread = Thread.ofPlatform().daemon().name("lockstep-keeper").unstarted(this::renewUntilStopped);
     }
 
     /** Acquires the lease, reads the target's capabilities and the copy's stored progress, and starts the renewals. */

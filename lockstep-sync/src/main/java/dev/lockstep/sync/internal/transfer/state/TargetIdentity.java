@@ -132,8 +132,10 @@ public record TargetIdentity(Set<String> ids) {
             return true;
         }
         for (Scan scan = new Scan(0); !scan.isDone(); ) {
-if (!scan.next(node).stream().map(ByteBuffer::wrap).allMatch(MetadataKeys::isMetadataKey)) { return true; }
-}
-return false;
+            if (!scan.next(node).stream().map(ByteBuffer::wrap).allMatch(MetadataKeys::isMetadataKey)) {
+                return true;
+            }
+        }
+        return false;
     }
 }

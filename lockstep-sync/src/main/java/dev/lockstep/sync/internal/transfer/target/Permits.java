@@ -85,7 +85,7 @@ final class Permits {
                 return "it also rejects " + probe.get(i).name();
             }
         }
-        return replies.get(replies.size() - 1) instanceof Reply.Nil ? null : "its WATCH support is incomplete";
+        return replies.getLast() instanceof Reply.Nil ? null : "its WATCH support is incomplete";
     }
 
     private RespCommand registerCommand(String permit, String writer) {
@@ -103,7 +103,7 @@ final class Permits {
                         0,
                         List.of(RespCommand.of("HGETALL", metadataKeys.permitRegistryKey())),
                         error -> !error.isTransient())
-                .get(0)
+                .getFirst()
                 .fields()
                 .forEach((permit, writer) -> knownPermits.put(permit, String.valueOf(writer.string())));
         for (Map.Entry<String, String> each : knownPermits.entrySet()) {

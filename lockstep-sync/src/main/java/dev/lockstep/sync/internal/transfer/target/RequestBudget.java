@@ -24,6 +24,6 @@ public final class RequestBudget {
     /** How many bytes one node may leave unanswered before a send waits. */
     int maxInFlightBytes() {
         long share = memory.bytesPerShard(MemoryBudget.Use.REQUESTS) / Math.max(1, activeNodes.get());
-        return (int) Math.max(MIN_BYTES, Math.min(MAX_BYTES, share));
+        return Math.clamp(share, MIN_BYTES, MAX_BYTES);
     }
 }

@@ -37,8 +37,10 @@ public final class TargetKeyScan {
     }
 
     private record NodeDatabase(TargetNode primary, Scan scan) {
-int database() { return scan.database(); }
-}
+        int database() {
+            return scan.database();
+        }
+    }
 
     private final TargetNodes primaries;
     private final BitSet slots;
@@ -48,7 +50,6 @@ int database() { return scan.database(); }
     private final PageHandler handler;
     private final ArrayDeque<NodeDatabase> remaining = new ArrayDeque<>();
     private final Map<TargetNode, BitSet> initialSlotsByNode;
-    
 
     /**
      * Creates a scan of all selected databases.
@@ -57,11 +58,10 @@ int database() { return scan.database(); }
      */
     public static TargetKeyScan of(TargetNodes primaries, BitSet slots, KeySelection selection, PageHandler handler)
             throws RetryLaterException, InterruptedException {
-        return new TargetKeyScan(primaries, slots, selection, -1, false, handler);
+        return new TargetKeyScan(primaries, slots, selection, Databases.ALL, false, handler);
     }
 
     /**
-     * @param onlyDatabase the only database to scan; -1 for all
      * @param onlyExpiring whether to skip databases without expiring keys. The copy's lease (its expiring lock key in database 0) does not
      *     count.
      */
@@ -69,7 +69,7 @@ int database() { return scan.database(); }
             TargetNodes primaries,
             BitSet slots,
             KeySelection selection,
-            int onlyDatabase,
+            Databases databases,
             boolean onlyExpiring,
             PageHandler handler)
             throws RetryLaterException, InterruptedException {
@@ -80,7 +80,7 @@ int database() { return scan.database(); }
         this.handler = handler;
         this.initialSlotsByNode = primaries.isSharded() ? slotsOfEach(primaries) : Map.of();
         for (NodeDatabase location : databasesToScan(onlyExpiring)) {
-            if ((onlyDatabase < 0 || location.database() == onlyDatabase)
+            if (databases.contains(location.database())
                     && selection.hasDatabase(location.database())
                     && mayHaveKeys(location.primary())) {
                 remaining.add(location);

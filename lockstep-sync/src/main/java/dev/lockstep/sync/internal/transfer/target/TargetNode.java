@@ -282,11 +282,13 @@ public final class TargetNode implements ServerLink.Listener, Primaries.Connecti
         throw new RetryLaterException(firstFailure.reason(), error == null ? ErrorCode.OTHER : error.code());
     }
 
-    @Override public RoundTripTime roundTripTime() {
-return link().roundTripTime();
-}
+    @Override
+    public RoundTripTime roundTripTime() {
+        return link().roundTripTime();
+    }
 
-@Override public void close() {
+    @Override
+    public void close() {
         if (link != null) {
             link.close();
         }

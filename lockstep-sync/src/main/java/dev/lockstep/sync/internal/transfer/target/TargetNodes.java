@@ -49,7 +49,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     private final Primaries<NodeAddress, TargetNode> byNode = new Primaries<>();
     private final TargetNode[] bySlot;
-    
+
     private final TargetNode recordsNode;
 
     /**
@@ -73,10 +73,10 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         List<NodeAddress> owners = slotOwners(target);
         // Limits the unanswered bytes of all these connections together.
         RequestBudget budget = new RequestBudget(access.memory());
-        this.recordsNode = access.newUnconnectedNode(owners.get(0), budget);
+        this.recordsNode = access.newUnconnectedNode(owners.getFirst(), budget);
         owners.stream().distinct().forEach(owner -> byNode.put(owner, access.newUnconnectedNode(owner, budget)));
         this.bySlot = owners.stream().map(byNode::get).toArray(TargetNode[]::new);
-        
+
         this.fence = access.fence();
         this.clientName = fence.registerWriter();
     }
@@ -94,7 +94,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         for (int slot = 0; slot < (target.isSharded() ? KeySlot.COUNT : 1); slot++) {
             Shard shard = target.isSharded()
                     ? topology.shardOf(slot)
-                    : topology.shards().get(0);
+                    : topology.shards().getFirst();
             if (shard == null) {
                 throw new RetryLaterException(Message.of("sync.target.slot-unowned", slot));
             }

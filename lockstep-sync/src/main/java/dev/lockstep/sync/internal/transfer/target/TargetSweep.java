@@ -31,8 +31,7 @@ import org.jspecify.annotations.Nullable;
  * Bulk operations on the copied keys in some slots of the target. Confined to one thread.
  *
  * <p>It deletes keys, such as those that the source no longer has. It also removes the grace: extra time that a lagging copy adds
- * to expiry times, so that no key expires before its renewal arrives. The keys in which the copy stores its own state are skipped. A
- * database of -1 means all databases.
+ * to expiry times, so that no key expires before its renewal arrives. The keys in which the copy stores its own state are skipped.
  */
 public final class TargetSweep {
 
@@ -52,20 +51,21 @@ public final class TargetSweep {
         this.slots = slots;
     }
 
-    /** Removes all keys, of one database or (-1) of all. */
-    public void deleteAll(int onlyDatabase) throws RetryLaterException, InterruptedException {
-        deleteAll(onlyDatabase, slot -> false);
+    /** Removes all keys of these databases. */
+    public void deleteAll(Databases databases) throws RetryLaterException, InterruptedException {
+        deleteAll(databases, slot -> false);
     }
 
-    /** As {@link #deleteAll(int)}, except for the keys that are in these slots of the target. */
-    public void deleteAll(int onlyDatabase, IntPredicate keptSlots) throws RetryLaterException, InterruptedException {
-        deletionScan(onlyDatabase, keptSlots).run();
-    }
-
-    /** As {@link #deleteAll(int, IntPredicate)}, page by page. */
-    public TargetKeyScan deletionScan(int onlyDatabase, IntPredicate keptSlots)
+    /** As {@link #deleteAll(Databases)}, except for the keys that are in these slots of the target. */
+    public void deleteAll(Databases databases, IntPredicate keptSlots)
             throws RetryLaterException, InterruptedException {
-        return newScan(onlyDatabase, (primary, database, keys) -> {
+        deletionScan(databases, keptSlots).run();
+    }
+
+    /** As {@link #deleteAll(Databases, IntPredicate)}, page by page. */
+    public TargetKeyScan deletionScan(Databases databases, IntPredicate keptSlots)
+            throws RetryLaterException, InterruptedException {
+        return newScan(databases, (primary, database, keys) -> {
             keys.removeIf(key -> keptSlots.test(KeySlot.of(key)));
             remove(primary, keys);
         });
@@ -76,7 +76,7 @@ public final class TargetSweep {
      * partition are kept.
      */
     public void deleteAllExcept(KeyHashSet sourceKeys) throws RetryLaterException, InterruptedException {
-        newScan(-1, (primary, database, keys) -> {
+        newScan(Databases.ALL, (primary, database, keys) -> {
                     keys.removeIf(key -> !sourceKeys.isKnownAbsent(database, ByteBuffer.wrap(key)));
                     remove(primary, keys);
                 })
@@ -130,7 +130,7 @@ public final class TargetSweep {
 
     private boolean isEmpty(long maxPages) throws RetryLaterException, InterruptedException {
         boolean[] found = {false};
-        TargetKeyScan scan = newScan(-1, (primary, database, keys) -> found[0] |= !keys.isEmpty());
+        TargetKeyScan scan = newScan(Databases.ALL, (primary, database, keys) -> found[0] |= !keys.isEmpty());
         boolean hasMore = true;
         for (long page = 0; hasMore && !found[0] && page < maxPages; page++) {
             hasMore = scan.scanNextPage();
@@ -158,7 +158,7 @@ public final class TargetSweep {
                 primaries,
                 slots,
                 selection,
-                -1,
+                Databases.ALL,
                 /* onlyExpiring= */ true,
                 (primary, database, keys) -> rewriteExpiries(primary, database, keys, rewriter));
     }
@@ -185,7 +185,7 @@ public final class TargetSweep {
                 newTimes.add(ascii(Long.toString(expireAtMillis)));
             }
         }
-        callForEach(primary, changed, PEXPIREAT, newTimes, reply -> {});
+        callForEach(primary, changed, PEXPIREAT, newTimes, _ -> {});
     }
 
     private static long[] readExpiriesMillis(TargetNode primary, List<byte[]> keys)
@@ -213,13 +213,13 @@ public final class TargetSweep {
         return expiresAtMillis;
     }
 
-    private TargetKeyScan newScan(int onlyDatabase, TargetKeyScan.PageHandler handler)
+    private TargetKeyScan newScan(Databases databases, TargetKeyScan.PageHandler handler)
             throws RetryLaterException, InterruptedException {
-        return new TargetKeyScan(primaries, slots, selection, onlyDatabase, /* onlyExpiring= */ false, handler);
+        return new TargetKeyScan(primaries, slots, selection, databases, /* onlyExpiring= */ false, handler);
     }
 
     private static void remove(TargetNode primary, List<byte[]> keys) throws RetryLaterException, InterruptedException {
-        callForEach(primary, keys, UNLINK, null, reply -> {});
+        callForEach(primary, keys, UNLINK, null, _ -> {});
     }
 
     /**

@@ -46,7 +46,7 @@ public final class ElementSample implements ElementSink {
             full = true;
             return;
         }
-        Body before = elements.computeIfAbsent(part, unused -> new HashMap<>())
+        Body before = elements.computeIfAbsent(part, _ -> new HashMap<>())
                 .put(new Name(nameHigh, nameLow), new Body(bodyHigh, bodyLow));
         size += before == null ? 1 : 0;
     }

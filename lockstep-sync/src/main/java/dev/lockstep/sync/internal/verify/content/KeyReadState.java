@@ -76,7 +76,7 @@ public final class KeyReadState<E extends ElementSink> {
 
     /** Reads only whether there is such a key. */
     static KeyReadState<ElementSink> ofPresence(byte[] key, HashKey hashKey) {
-        return new KeyReadState<>(key, hashKey, unused -> ElementSink.NONE, false);
+        return new KeyReadState<>(key, hashKey, _ -> ElementSink.NONE, false);
     }
 
     /** Returns a new instance that reads the same key from the beginning. */

@@ -82,7 +82,7 @@ public record PairedReader(
         return PairedReader.<KeyReadState<E>>join(
                         threads.submit(() -> target.read(List.of(map.targetName(key)), sinks)),
                         source.read(List.of(key), sinks))
-                .get(0);
+                .getFirst();
     }
 
     private static <T> List<Both<T>> join(Future<List<T>> atTarget, List<T> atSource) throws InterruptedException {

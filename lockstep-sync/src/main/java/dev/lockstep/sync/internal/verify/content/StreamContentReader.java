@@ -25,7 +25,8 @@ import org.jspecify.annotations.Nullable;
  */
 public final class StreamContentReader extends ContentReader {
 
-    public static final List<String> HEADER_FIELDS = List.of("last-generated-id", "max-deleted-entry-id", "entries-added");
+    public static final List<String> HEADER_FIELDS =
+            List.of("last-generated-id", "max-deleted-entry-id", "entries-added");
 
     private static final List<String> HEADER_FIELDS_BEFORE_7 = List.of("last-generated-id");
     private static final int PENDING_PAGE = 1_000;

@@ -158,7 +158,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     @Override
     public void compareChanged() throws InterruptedException {
         targetChanges.keepAlive();
-        compare(nowNanos() - largeCooldownEndNanos < 0 ? takeSmallDirty() : takeDirty(), round -> {});
+        compare(nowNanos() - largeCooldownEndNanos < 0 ? takeSmallDirty() : takeDirty(), _ -> {});
     }
 
     /** As {@link #takeDirty}, but the large keys stay dirty. */

@@ -137,7 +137,7 @@ final class SourceChanges implements ChangeFeed.Listener, AutoCloseable {
     /** From now on, the key's time does not depend on other keys. */
     void watch(byte[] key) {
         // In this order, so that a concurrent report reaches the entry or the bucket.
-        AtomicLong watched = changeByWatchedKey.computeIfAbsent(ByteBuffer.wrap(key), unused -> new AtomicLong());
+        AtomicLong watched = changeByWatchedKey.computeIfAbsent(ByteBuffer.wrap(key), _ -> new AtomicLong());
         watched.accumulateAndGet(changeByBucket.get(bucket(key)), Math::max);
     }
 

@@ -102,11 +102,8 @@ public final class VerifyRun implements AutoCloseable {
         this.startNanos = source.nanoClock().getAsLong();
         this.rate = new RateLimiter(settings.maxKeysPerSecond(), source.nanoClock());
         AtomicLong number = new AtomicLong();
-        this.threads = Executors.newCachedThreadPool(task -> {
-            Thread thread = new Thread(task, "lockstep-verify-" + number.incrementAndGet());
-            thread.setDaemon(true);
-            return thread;
-        });
+        this.threads = Executors.newCachedThreadPool(
+                Thread.ofPlatform().daemon().name("lockstep-verify-", 1).factory());
     }
 
     /**
@@ -143,7 +140,6 @@ public final class VerifyRun implements AutoCloseable {
             return run.result(run.compareFunctions());
         }
     }
-
 
     /** Takes the keys that seem to differ, so that the caller can judge them later. */
     @FunctionalInterface
@@ -190,7 +186,7 @@ public final class VerifyRun implements AutoCloseable {
 
     /** The changes from before the run are unknown, so no match counts until the target has them. */
     private void awaitTarget(List<DatabasePair> pairs, Map<Integer, Long> sourceKeys) throws InterruptedException {
-        int database = pairs.isEmpty() ? 0 : pairs.get(0).source();
+        int database = pairs.isEmpty() ? 0 : pairs.getFirst().source();
         long total = settings.estimateInSlots(sourceKeys.getOrDefault(database, 0L));
         BackgroundTasks.Tick report = () -> settings.listener()
                 .onProgress(new VerifyProgress(Phase.COMPARE, database, 0, total, 0, 0, 0, elapsed()));

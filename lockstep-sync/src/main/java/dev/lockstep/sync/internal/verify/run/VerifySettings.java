@@ -46,20 +46,7 @@ public record VerifySettings(
     public VerifySettings inSlots(BitSet others) {
         BitSet both = (BitSet) slots.clone();
         both.and(others);
-        return new VerifySettings(
-                source,
-                target,
-                filter,
-                databases,
-                maxKeysPerSecond,
-                maxReportedKeys,
-                settleTimeout,
-                map,
-                fieldExpiry,
-                isTargetShared,
-                allowsEmptySelection,
-                both,
-                listener);
+        return with(both, listener);
     }
 
     /** The slots in which the target may have the compared keys. Renaming changes a key's slot, so it may then be any slot. */
@@ -73,10 +60,13 @@ public record VerifySettings(
     }
 
     public VerifySettings withAdditionalListener(VerifyListener other) {
-        VerifyListener both = progress -> {
+        return with(slots, progress -> {
             listener.onProgress(progress);
             other.onProgress(progress);
-        };
+        });
+    }
+
+    private VerifySettings with(BitSet newSlots, VerifyListener newListener) {
         return new VerifySettings(
                 source,
                 target,
@@ -89,8 +79,8 @@ public record VerifySettings(
                 fieldExpiry,
                 isTargetShared,
                 allowsEmptySelection,
-                slots,
-                both);
+                newSlots,
+                newListener);
     }
 
     /** Whether patterns or databases restrict the comparison to a part of the source. */

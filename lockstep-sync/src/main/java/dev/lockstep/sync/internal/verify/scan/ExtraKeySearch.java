@@ -24,7 +24,8 @@ public final class ExtraKeySearch {
     private final boolean reportsExtraKeys;
 
     /** @param reportsExtraKeys false if the search for another merged database has reported them */
-    public ExtraKeySearch(QuickPass quickPass, PairedReader sides, long expectedKeys, long seed, boolean reportsExtraKeys) {
+    public ExtraKeySearch(
+            QuickPass quickPass, PairedReader sides, long expectedKeys, long seed, boolean reportsExtraKeys) {
         this.reportsExtraKeys = reportsExtraKeys;
         this.quickPass = quickPass;
         this.sides = sides;
@@ -56,8 +57,7 @@ public final class ExtraKeySearch {
     }
 
     /** The doubt to report if the filter is so full that it takes many new keys for compared ones; otherwise null. */
-    public @Nullable
-    String describeOverflow(int database, long scannedKeys) {
+    public @Nullable String describeOverflow(int database, long scannedKeys) {
         double rate = compared.falsePositiveRate();
         if (rate <= MAX_FALSE_POSITIVE_RATE) {
             return null;

@@ -135,10 +135,9 @@ public final class QuickPass {
             if (bytesLeft > 0
                     && key.atTarget.isAtMost(type.equals(STRING) ? MAX_STRING_BYTES : MAX_DUMPED_BYTES)
                     && !isFirstOf(type)
-                    && !isSkipped.computeIfAbsent(
-                            type, unused -> skipperOf(type).skipNextBatch())) {
+                    && !isSkipped.computeIfAbsent(type, _ -> skipperOf(type).skipNextBatch())) {
                 bytesLeft -= key.atTarget.memoryUsage();
-                selected.computeIfAbsent(type, unused -> new ArrayList<>()).add(key);
+                selected.computeIfAbsent(type, _ -> new ArrayList<>()).add(key);
             }
         }
         return selected;
@@ -150,7 +149,7 @@ public final class QuickPass {
     }
 
     private BatchSkipper skipperOf(String type) {
-        return skippersByType.computeIfAbsent(type, unused -> new BatchSkipper());
+        return skippersByType.computeIfAbsent(type, _ -> new BatchSkipper());
     }
 
     /** Whether one EXISTS shows that the source has all these keys. */

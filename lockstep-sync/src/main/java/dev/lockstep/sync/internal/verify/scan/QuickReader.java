@@ -34,7 +34,7 @@ final class QuickReader implements AutoCloseable {
     /** A value with more hash table entries or list nodes is too large to be dumped anyway. */
     private static final long EXACT_SAMPLES = 64;
 
-    private static final ReplyHandler IGNORE_REPLY = ReplyHandler.ofInteger(reply -> {});
+    private static final ReplyHandler IGNORE_REPLY = ReplyHandler.ofInteger(_ -> {});
 
     private final Side side;
     private final int database;
@@ -109,7 +109,7 @@ final class QuickReader implements AutoCloseable {
 
     /** Whether one EXISTS shows that all these keys exist. They must be on one server. */
     boolean allExist(List<byte[]> keys) throws InterruptedException {
-        Server server = serverOf(keys.get(0));
+        Server server = serverOf(keys.getFirst());
         List<Object> args = new ArrayList<>(List.of("EXISTS"));
         args.addAll(keys);
         long[] existing = {0};

@@ -34,7 +34,7 @@ public final class ShardScan {
         this.shard = shard;
         this.database = database;
         this.match = match;
-this.scan = new Scan(database, match);
+        this.scan = new Scan(database, match);
     }
 
     /**
@@ -42,8 +42,7 @@ this.scan = new Scan(database, match);
      *
      * @throws SyncException if the shard refuses, or does not answer for longer than the deployment's timeout
      */
-    public @Nullable
-    List<byte[]> next() throws InterruptedException {
+    public @Nullable List<byte[]> next() throws InterruptedException {
         if (scan.isDone()) {
             return null;
         }
@@ -54,8 +53,8 @@ this.scan = new Scan(database, match);
                 if (!node.runId().equals(cursorRunId)) {
                     cursorRunId = node.runId();
                     scan = new Scan(database, match);
-}
-Page page = new Page();
+                }
+                Page page = new Page();
                 int count =
                         Math.max(QuickPass.BATCH_KEYS, node.roundTripTime().scaleBatchSize(BatchExecutor.BATCH_KEYS));
                 ReadCommand command = match == null
@@ -65,7 +64,7 @@ Page page = new Page();
                 String refusal = command.refusal();
                 if (refusal == null) {
                     isFirstPage = scan.cursor().equals(ScanPage.START);
-return scan.advance(new ScanPage(page.nextCursor, page.keys));
+                    return scan.advance(new ScanPage(page.nextCursor, page.keys));
                 }
                 String advice = advice(refusal);
                 if (advice != null) {

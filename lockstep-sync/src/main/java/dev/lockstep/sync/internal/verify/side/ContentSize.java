@@ -42,7 +42,7 @@ public record ContentSize(long elements, long bytes, boolean guessed) {
 
     public long elementsPerPage() {
         long bytesPerElement = Math.max(1, bytes / Math.max(1, elements));
-        return Math.max(1, Math.min(MAX_ELEMENTS_PER_PAGE, PAGE_BYTES / bytesPerElement));
+        return Math.clamp(PAGE_BYTES / bytesPerElement, 1, MAX_ELEMENTS_PER_PAGE);
     }
 
     /** How many pages it takes to read on from this element, and to see the end. */

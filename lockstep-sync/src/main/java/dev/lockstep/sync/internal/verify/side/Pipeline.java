@@ -82,8 +82,7 @@ public final class Pipeline {
     }
 
     /** Why some command was not answered; null if all were. */
-    public @Nullable
-    RedisException failure() {
+    public @Nullable RedisException failure() {
         return failure;
     }
 }

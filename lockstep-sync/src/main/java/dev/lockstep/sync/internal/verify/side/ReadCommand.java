@@ -100,8 +100,7 @@ public final class ReadCommand {
     }
 
     /** The server's error reply; null if it sent another reply, or none. */
-    public @Nullable
-    String refusal() {
+    public @Nullable String refusal() {
         return refusal;
     }
 

@@ -207,7 +207,8 @@ public final class ReadConnection implements Primaries.Connection {
     }
 
     /** The shortest reply time so far, since longer ones show load and not latency. */
-    @Override public RoundTripTime roundTripTime() {
+    @Override
+    public RoundTripTime roundTripTime() {
         return new RoundTripTime(TimeUnit.NANOSECONDS.toMillis(minRoundTripNanos));
     }
 
@@ -238,7 +239,7 @@ public final class ReadConnection implements Primaries.Connection {
         synchronized (replies) { // the queue must have the order of the writes
             replies.expect(sent);
             // The link expects 0 replies, because the ReplyDispatcher decodes its raw input.
-            link.send(requests, 0, none -> {});
+            link.send(requests, 0, _ -> {});
         }
         return sent;
     }

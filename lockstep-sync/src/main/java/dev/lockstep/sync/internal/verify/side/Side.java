@@ -89,7 +89,7 @@ public final class Side implements AutoCloseable {
 
     private boolean connectOrClose() throws InterruptedException {
         try {
-            connection(deployment.seeds().get(0), 0);
+            connection(deployment.seeds().getFirst(), 0);
             return true;
         } catch (RedisException e) {
             close();
@@ -167,7 +167,7 @@ public final class Side implements AutoCloseable {
     /** The primaries that are known just now. */
     public Set<NodeAddress> primaries() {
         return watcher == null
-                ? Set.of(deployment.seeds().get(0))
+                ? Set.of(deployment.seeds().getFirst())
                 : watcher.current().shards().stream()
                         .flatMap(shard -> Stream.ofNullable(shard.primary()))
                         .map(Node::address)
@@ -188,7 +188,7 @@ public final class Side implements AutoCloseable {
     /** @throws RedisException if the shard has no primary */
     public NodeAddress addressOf(String name) {
         if (watcher == null) {
-            return deployment.seeds().get(0);
+            return deployment.seeds().getFirst();
         }
         for (Shard shard : watcher.current().shards()) {
             if (shard.name().equals(name) && shard.primary() != null) {
@@ -201,10 +201,10 @@ public final class Side implements AutoCloseable {
     /** The primary that owns a key. */
     public NodeAddress route(byte[] key) {
         if (watcher == null) {
-            return deployment.seeds().get(0);
+            return deployment.seeds().getFirst();
         }
         List<Shard> shards = watcher.current().shards();
-        Shard shard = isCluster() ? watcher.current().shardOf(KeySlot.of(key)) : shards.get(0);
+        Shard shard = isCluster() ? watcher.current().shardOf(KeySlot.of(key)) : shards.getFirst();
         if (shard == null || shard.primary() == null) {
             throw new RedisException(
                     isCluster() ? "no primary is known for slot " + KeySlot.of(key) : "no primary is known");
@@ -258,14 +258,14 @@ public final class Side implements AutoCloseable {
     }
 
     public CommandPermissions permissions(NodeAddress address) {
-        return permissions.computeIfAbsent(address, unused -> new CommandPermissions());
+        return permissions.computeIfAbsent(address, _ -> new CommandPermissions());
     }
 
     /** Closes the connections to one database. */
     public void disconnect(int database) {
         synchronized (connections) {
             connections.removeIf((key, _) -> key.database() == database).forEach(ReadConnection::close);
-}
+        }
     }
 
     @Override

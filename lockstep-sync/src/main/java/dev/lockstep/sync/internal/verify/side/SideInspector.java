@@ -72,7 +72,7 @@ public final class SideInspector {
             return;
         }
         ReadCommand[] select = new ReadCommand[1];
-        query(side.shards().get(0), () -> {
+        query(side.shards().getFirst(), () -> {
             select[0] = ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", database);
             return List.of(select[0], ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", 0));
         });
@@ -96,8 +96,7 @@ public final class SideInspector {
     }
 
     /** A value that differs after any write; null if a primary does not report its writes. */
-    public @Nullable
-    List<String> writeCounters() throws InterruptedException {
+    public @Nullable List<String> writeCounters() throws InterruptedException {
         List<String> counters = new ArrayList<>();
         for (InfoText info : info("persistence")) {
             String changes = info.field("rdb_changes_since_last_save");
@@ -111,8 +110,7 @@ public final class SideInspector {
     }
 
     /** The reply to HGETALL of a small hash in database 0; empty while the server redirects or loads, and null if it refuses. */
-    public @Nullable
-    Reply hash(String key) throws InterruptedException {
+    public @Nullable Reply hash(String key) throws InterruptedException {
         byte[] name = key.getBytes(StandardCharsets.UTF_8);
         Retries retries = new Retries(side);
         while (true) {
@@ -158,7 +156,8 @@ public final class SideInspector {
     }
 
     /** Compares the function libraries of every shard with those of the source's first shard. Returns one message per difference. */
-    public static List<String> differences(Map<String, Map<String, String>> source, Map<String, Map<String, String>> target) {
+    public static List<String> differences(
+            Map<String, Map<String, String>> source, Map<String, Map<String, String>> target) {
         Map<String, String> expected =
                 source.isEmpty() ? Map.of() : source.values().iterator().next();
         List<String> differences = new ArrayList<>();

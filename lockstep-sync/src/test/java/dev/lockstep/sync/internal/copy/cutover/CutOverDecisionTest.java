@@ -71,7 +71,8 @@ class CutOverDecisionTest {
     })
     void theTargetLacksNothingOnlyIfEachShardIsLiveAtItsOffset(
             String shard, SyncProgress.Phase phase, long applied, @Nullable String lacking) {
-        SyncProgress.Lane progress = new SyncProgress.Lane(shard, phase, 0, 0, 0, applied, applied, 0, 0, "", false, Message.EMPTY, false);
+        SyncProgress.Lane progress =
+                new SyncProgress.Lane(shard, phase, 0, 0, 0, applied, applied, 0, 0, "", false, Message.EMPTY, false);
         assertThat(CutOverDecision.describeBacklog(PAUSED, List.of(progress))).isEqualTo(lacking);
     }
 
