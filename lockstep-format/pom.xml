@@ -24,6 +24,13 @@
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-topology</artifactId>
     </dependency>
+
+    <dependency>
+      <!-- Has the listener that collects the output of all tests. -->
+      <groupId>dev.lockstep</groupId>
+      <artifactId>lockstep-local</artifactId>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
 
   <build>

@@ -38,7 +38,7 @@ class SyncLayoutTest {
 
     /** Of the topology, the formats need values and texts, but nothing that connects. */
     private static final Pattern ALLOWED_IN_FORMATS = Pattern.compile("java\\.(io|lang|math|security|time|util)\\..*"
-            + "|java\\.nio\\.(\\w+|(charset|file)\\..*|channels\\.FileChannel)"
+            + "|java\\.nio\\.(\\w+|(charset|file)\\..*|channels\\.(Channels|FileChannel))"
             + "|org\\.jspecify\\..*|io\\.netty\\.buffer\\..*|dev\\.lockstep\\.format\\..*"
             + "|dev\\.lockstep\\.topology\\.(Message|SlotRange|internal\\.(Causes|CutOverMarks|ErrorCode|KeyNames|KeySlot"
             + "|OutOfMemory|Plural|ServerVersion|SlotMigration))");

@@ -149,8 +149,7 @@ public final class CutOverDowntime {
         try (Sync sync = settings.writesStopped(true).start()) {
             // liveProof() supplies the check that source and target are equal.
             return verifyAndGetDowntimeSeconds(
-                    sync.cutOver(Duration.ZERO, Verify.between(from, to).liveProof(_ -> {}), _ -> {}),
-                    application);
+                    sync.cutOver(Duration.ZERO, Verify.between(from, to).liveProof(_ -> {}), _ -> {}), application);
         }
     }
 
@@ -178,8 +177,8 @@ public final class CutOverDowntime {
     private final class Application implements AutoCloseable {
         private volatile boolean stopped;
         private volatile long lastWriteAtNanos;
-        private final CompletableFuture<Void> done =
-                CompletableFuture.runAsync(this::write, task -> Thread.ofPlatform().name("bench-writes").start(task));
+        private final CompletableFuture<Void> done = CompletableFuture.runAsync(
+                this::write, task -> Thread.ofPlatform().name("bench-writes").start(task));
 
         private void write() {
             try (MixedWrites writes = new MixedWrites(source.primary().directPort(), KEYS_OF_EACH_TYPE)) {

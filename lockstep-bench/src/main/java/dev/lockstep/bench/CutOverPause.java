@@ -114,7 +114,8 @@ public final class CutOverPause {
         Path spool = Files.createTempDirectory("lockstep-bench");
         AtomicBoolean stopped = new AtomicBoolean();
         CompletableFuture<Void> load = CompletableFuture.runAsync(
-                () -> write(keysPerType, stopped), task -> Thread.ofPlatform().name("bench-writes").start(task));
+                () -> write(keysPerType, stopped),
+                task -> Thread.ofPlatform().name("bench-writes").start(task));
         try (Sync sync = Sync.from(from).to(to).spool(spool).start()) {
             List<VerifyResult> results = new ArrayList<>();
             Proof live = Verify.between(from, to).liveProof(results::add);

@@ -183,7 +183,7 @@ public final class DatabaseCosts {
                     0,
                     1000 / WRITES_PER_SECOND,
                     TimeUnit.MILLISECONDS);
-            double[] figures = round(() -> cache.read().getFirst(), MAX_CALLERS);
+            double[] figures = round(() -> cache.read().get(0), MAX_CALLERS);
             if (writes.isDone()) {
                 writes.get();
             }

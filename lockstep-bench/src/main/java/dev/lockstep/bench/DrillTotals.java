@@ -55,7 +55,7 @@ public final class DrillTotals {
             text.append(" The drills had %s failovers, on %s."
                     .formatted(
                             sum(drills, "failovers"),
-                            first.required("servers").getFirst().asString()));
+                            first.required("servers").get(0).asString()));
             if (first.has("clients")) {
                 appendClients();
             } else {
@@ -106,7 +106,9 @@ public final class DrillTotals {
             return;
         }
         Map<String, List<JsonNode>> lockstepCaches = new LinkedHashMap<>(caches);
-        lockstepCaches.keySet().retainAll(faults.getFirst().required("backMillis").propertyNames());
+        lockstepCaches
+                .keySet()
+                .retainAll(faults.getFirst().required("backMillis").propertyNames());
         appendHeader(
                 "Write recovery after " + faults.size() + " database faults", List.copyOf(lockstepCaches.keySet()));
         row(

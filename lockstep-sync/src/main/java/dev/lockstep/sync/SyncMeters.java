@@ -64,7 +64,7 @@ public final class SyncMeters implements MeterBinder {
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {
             gauge(
                             "lockstep.sync.shards",
-                            "Number of source shards in each" + " sync phase",
+                            "Number of source shards in each sync phase",
                             count(shard -> shard.phase() == phase))
                     .tag("phase", phase.name().toLowerCase(Locale.ROOT))
                     .register(registry);

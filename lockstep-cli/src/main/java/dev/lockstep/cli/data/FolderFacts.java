@@ -53,7 +53,7 @@ record FolderFacts(
                 return new AgeCheck(
                         false,
                         time.toString(),
-                        "the latest restore point is ahead of this host's clock, so --max-age" + " cannot be checked");
+                        "the latest restore point is ahead of this host's clock, so --max-age cannot be checked");
             }
             boolean ok = !time.plus(maxAge).isBefore(now);
             if (ok && staleReason.isPresent()) {

@@ -349,8 +349,7 @@ public final class SyncCommand implements Callable<Integer> {
 
     private int load(Output output) throws Exception {
         common.rejectOptions(
-                DEPLOYMENT_ONLY_OPTIONS,
-                "--from file:PATH; the option applies only to a sync from a" + " running server");
+                DEPLOYMENT_ONLY_OPTIONS, "--from file:PATH; the option applies only to a sync from a running server");
 
         Load load = common.validate(() -> Load.from(deployments.files().toArray(Path[]::new))
                 .to(deployments.to())

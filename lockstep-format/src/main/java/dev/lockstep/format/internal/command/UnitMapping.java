@@ -111,7 +111,7 @@ public final class UnitMapping {
             return args;
         }
         throw new DivergenceException("the source swapped databases " + first + " and " + second
-                + " while --map-database or --map-prefix is" + " in use");
+                + " while --map-database or --map-prefix is in use");
     }
 
     /** SORT builds the names of further keys from the patterns after BY and GET. */

@@ -21,7 +21,7 @@ public enum Loss {
     /** The IDs with which XADD … IDMP detects a duplicate message. */
     DUPLICATE_IDS(
             "stream deduplication IDs (XADD IDMP)",
-            "The target will add a duplicate entry if a producer resends a" + " message");
+            "The target will add a duplicate entry if a producer resends a message");
 
     /** Gets the entries that XNACK released: older servers know no pending entry without a consumer, and Valkey refuses one. */
     public static final String STAND_IN_CONSUMER = "lockstep-released";

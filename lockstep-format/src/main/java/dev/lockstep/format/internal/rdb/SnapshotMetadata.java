@@ -75,7 +75,7 @@ public final class SnapshotMetadata {
     public RdbFormat format() {
         if (format == null) {
             throw new IllegalStateException(
-                    "Internal error: the RDB version was requested before the snapshot header" + " was read");
+                    "Internal error: the RDB version was requested before the snapshot header was read");
         }
         return format;
     }

@@ -55,7 +55,7 @@ record RunIndex(
             EndMarker previousEnd = files.get(i - 1).end();
             if (previousEnd == null || previousEnd.offset() != files.get(i).startOffset()) {
                 throw new IllegalArgumentException(
-                        "AOF file " + i + " does not start at the offset where the previous" + " file ends");
+                        "AOF file " + i + " does not start at the offset where the previous file ends");
             }
         }
     }

@@ -107,7 +107,7 @@ final class Salvage {
                     candidate.slots == null ? candidates.size() > 1 : !knownSlots.equals(ShardSlots.ALL);
             losses.add("Writes to " + BackupRun.SHARD_PREFIX + candidate.run.shard() + " after "
                     + candidate.completeUntil
-                    + (isOneOfSeveral ? ", and any keys that migrated to that shard after" + " that time" : ""));
+                    + (isOneOfSeveral ? ", and any keys that migrated to that shard after that time" : ""));
             selected.add(candidate);
             latest = candidate.completeUntil.isAfter(latest) ? candidate.completeUntil : latest;
         }

@@ -55,7 +55,7 @@ final class AofCommandReader {
             throw loadError(
                     file,
                     position,
-                    "the file was truncated during the load. Use a copy of the file that no server is" + " writing to");
+                    "the file was truncated during the load. Use a copy of the file that no server is writing to");
         }
     }
 

@@ -33,17 +33,17 @@ final class FunctionLibraryTracker {
     /** Applies a FUNCTION command. Returns false for any command that does not change libraries. */
     boolean tryApply(RespCommand args) {
         ReplicatedCommand command = args.argEquals(0, "FUNCTION") ? ReplicatedCommand.of(args) : null;
-        if (command == ReplicatedCommand.FUNCTION_LOAD) {
-            add(args.bytes(args.argEquals(2, "REPLACE") ? 3 : 2));
-        } else if (command == ReplicatedCommand.FUNCTION_DELETE) {
-            codeByName.remove(args.text(2));
-        } else if (command == ReplicatedCommand.FUNCTION_FLUSH) {
-            codeByName.clear();
-        } else if (command == ReplicatedCommand.FUNCTION_RESTORE) {
-            if (args.argCount() > 3 && args.argEquals(3, "FLUSH")) {
-                codeByName.clear();
+        switch (command) {
+            case FUNCTION_LOAD -> add(args.bytes(args.argEquals(2, "REPLACE") ? 3 : 2));
+            case FUNCTION_DELETE -> codeByName.remove(args.text(2));
+            case FUNCTION_FLUSH -> codeByName.clear();
+            case FUNCTION_RESTORE -> {
+                if (args.argCount() > 3 && args.argEquals(3, "FLUSH")) {
+                    codeByName.clear();
+                }
+                LibraryPayload.parse(args.bytes(2)).forEach(this::add);
             }
-            LibraryPayload.parse(args.bytes(2)).forEach(this::add);
+            case null, default -> {}
         }
         return command != null;
     }

@@ -123,7 +123,7 @@ final class OfflineCheck {
     private FilePlanner newPlanner(RdbFormat format) {
         AllowedLosses losses = new AllowedLosses(
                 EnumSet.allOf(Loss.class),
-                loss -> warn("These files contain data that can be loaded only with" + " --lose. " + loss));
+                loss -> warn("These files contain data that can be loaded only with --lose. " + loss));
         return new FilePlanner(UNRESTRICTED_TARGET, format, losses, KeySelection.ALL, () -> 0, keyTimes, fieldTimes);
     }
 

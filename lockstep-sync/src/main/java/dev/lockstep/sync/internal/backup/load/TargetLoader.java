@@ -449,7 +449,6 @@ final class TargetLoader {
                 progress,
                 (assigned, nodes, sink) -> {
                     for (BitSet slots : assigned) {
-
                         sink.runScan(new TargetSweep(nodes, slots, options.selection)
                                 .deletionScan(Databases.ALL, _ -> false));
                     }
@@ -520,7 +519,7 @@ final class TargetLoader {
         if (evicted > 0) {
             warnings.accept(message
                     + (hasCommands
-                            ? ". A key that was evicted and then modified by a later AOF command" + " may be incomplete"
+                            ? ". A key that was evicted and then modified by a later AOF command may be incomplete"
                             : ""));
         }
     }

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.copy.cutover;
 
 import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.internal.copy.copier.CopyParts;
 import dev.lockstep.sync.internal.copy.copier.SourceCopier;

@@ -423,7 +423,7 @@ public final class CutOverCoordinator implements CutOverTask {
 
     private static SyncException monitoringFailed(@Nullable String reason) {
         return new SyncException(
-                "Cannot check whether clients still write to the source: " + reason + ". Retry the" + " cut-over");
+                "Cannot check whether clients still write to the source: " + reason + ". Retry the cut-over");
     }
 
     /** Ends the comparison, and removes the metadata keys that {@link #handOverTarget} has left in the target. */

@@ -181,7 +181,7 @@ final class TargetPreparation {
             for (CutOverMark mark : CutOverMark.read(primaries.recordsConnection())) {
                 if (mark.conflictsWith(options)) {
                     LOG.warn(
-                            "Overwriting target keys that the application may have used since the" + " cut-over at {}",
+                            "Overwriting target keys that the application may have used since the cut-over at {}",
                             mark.time());
                     primaries.recordsConnection().call(mark.deleteCommand());
                     primaries.recordsConnection().call("DEL", new MetadataKeys(mark.copyName()).promotionKey());

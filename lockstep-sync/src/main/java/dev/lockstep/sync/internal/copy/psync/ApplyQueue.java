@@ -260,7 +260,7 @@ final class ApplyQueue<N> {
         SlotQueue queue = queueOf(transaction.slot());
         if (queue == null || !queue.inFlight) {
             throw new IllegalStateException(
-                    "Internal error: slot " + transaction.slot() + " has no transaction in" + " progress");
+                    "Internal error: slot " + transaction.slot() + " has no transaction in progress");
         }
         for (int i = 0; i < transaction.parts(); i++) {
             Part part = Objects.requireNonNull(queue.first);

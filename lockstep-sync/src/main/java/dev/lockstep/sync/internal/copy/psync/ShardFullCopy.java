@@ -112,7 +112,7 @@ final class ShardFullCopy implements AutoCloseable {
         SnapshotFile snapshot = generation.snapshot();
         if (snapshot == null) {
             throw new IllegalStateException(
-                    "Internal error: the snapshot was discarded before it was copied to" + " the target");
+                    "Internal error: the snapshot was discarded before it was copied to the target");
         }
         // Delete the partly built large values of an earlier attempt.
         new ValueWriter(session.primaries(), parts.targetAccess(), parts.options(), parts.warnings())

@@ -133,7 +133,7 @@ public final class ExistingKeys {
         if (counter.example != null) {
             warnings.accept(String.format(
                     Locale.ROOT,
-                    "--existing replace first deletes existing keys on the target (%s%,d in total), such" + " as '%s'",
+                    "--existing replace first deletes existing keys on the target (%s%,d in total), such as '%s'",
                     counter.keys < MAX_COUNTED_KEYS ? "" : "at least ",
                     counter.keys,
                     counter.example));

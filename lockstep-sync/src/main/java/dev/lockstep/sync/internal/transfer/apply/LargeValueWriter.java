@@ -166,7 +166,7 @@ public final class LargeValueWriter {
     /** Returns a hint to append to a server error that was caused by an oversized payload; otherwise an empty string. */
     static String errorHint(String error) {
         return error.contains("invalid bulk length")
-                ? " (the value is longer than the target's" + " proto-max-bulk-len)"
+                ? " (the value is longer than the target's proto-max-bulk-len)"
                 : "";
     }
 

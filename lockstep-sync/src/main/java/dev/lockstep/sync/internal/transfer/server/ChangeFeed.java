@@ -114,7 +114,7 @@ public final class ChangeFeed implements AutoCloseable {
         try {
             ServerLink link = ServerAccess.await(opening, node, timeout);
             ChangeFeed feed = new ChangeFeed(link, listener);
-            var unused = disconnect.thenAccept(reason -> link.runOnLoop(() -> feed.onLinkClosed(reason)));
+            var _ = disconnect.thenAccept(reason -> link.runOnLoop(() -> feed.onLinkClosed(reason)));
             ServerConnection connection = new ServerConnection(link, timeout);
             for (String text : commands) {
                 RespCommand command = RespCommand.of(text.split(" "));
@@ -131,7 +131,7 @@ public final class ChangeFeed implements AutoCloseable {
             return feed;
         } finally {
             if (!started) {
-                var unused = opening.thenAccept(ServerLink::close);
+                var _ = opening.thenAccept(ServerLink::close);
             }
         }
     }

@@ -172,49 +172,54 @@ final class ReplyDecoder {
         return parseLine(length - 2);
     }
 
+    /** Null if the line only begins a string or an array. */
     private @Nullable Reply parseLine(int end) {
-        if (resp3 && line[0] == '_') {
+        boolean isResp3Type = line[0] == '_' || line[0] == '%' || line[0] == '>';
+        if (isResp3Type && !resp3) {
+            throw unknownType();
+        }
+        return switch (line[0]) {
+            case '+' -> status(end);
+            case '-' -> new Reply.Failure(ECHOED_ARGUMENTS.matcher(text(end)).replaceFirst(""));
+            case ':' -> Reply.Count.of(number(end));
+            case '$' -> beginBulk(length(end, maxBulkBytes, "a string"));
+            case '*', '>' -> beginArray(length(end, Integer.MAX_VALUE, "an array"));
+            case '%' -> beginArray(2 * length(end, Integer.MAX_VALUE / 2, "a map"));
+            case '_' -> Reply.Nil.NIL;
+            default -> throw unknownType();
+        };
+    }
+
+    private Reply status(int end) {
+        if (lineIs("+OK", end)) {
+            return Reply.Status.OK;
+        }
+        return lineIs("+QUEUED", end) ? Reply.Status.QUEUED : new Reply.Status(text(end));
+    }
+
+    private @Nullable Reply beginBulk(int length) {
+        if (length < 0) {
             return Reply.Nil.NIL;
         }
-        boolean map = resp3 && line[0] == '%';
-        switch (map || (resp3 && line[0] == '>') ? '*' : line[0]) {
-            case '+' -> {
-                if (lineIs("+OK", end)) {
-                    return Reply.Status.OK;
-                }
-                return lineIs("+QUEUED", end) ? Reply.Status.QUEUED : new Reply.Status(text(end));
-            }
-            case '-' -> {
-                return new Reply.Failure(ECHOED_ARGUMENTS.matcher(text(end)).replaceFirst(""));
-            }
-            case ':' -> {
-                return Reply.Count.of(number(end));
-            }
-            case '$' -> {
-                int length = length(end, maxBulkBytes, "a string");
-                if (length < 0) {
-                    return Reply.Nil.NIL;
-                }
-                bulk = new byte[Math.min(length + 2, FIRST_BUFFER_BYTES)];
-                bulkLength = length;
-                bulkFilled = 0;
-                return null;
-            }
-            case '*' -> {
-                int count = map
-                        ? 2 * length(end, Integer.MAX_VALUE / 2, "a map")
-                        : length(end, Integer.MAX_VALUE, "an array");
-                if (count <= 0) {
-                    return count < 0 ? Reply.Nil.NIL : new Reply.Many(List.of());
-                }
-                if (openArrays.size() == MAX_DEPTH) {
-                    throw malformed("arrays nested more than " + MAX_DEPTH + " levels deep");
-                }
-                openArrays.addLast(new OpenArray(count));
-                return null;
-            }
-            default -> throw malformed(String.format("a reply that begins with the byte 0x%02x", line[0]));
+        bulk = new byte[Math.min(length + 2, FIRST_BUFFER_BYTES)];
+        bulkLength = length;
+        bulkFilled = 0;
+        return null;
+    }
+
+    private @Nullable Reply beginArray(int count) {
+        if (count <= 0) {
+            return count < 0 ? Reply.Nil.NIL : new Reply.Many(List.of());
         }
+        if (openArrays.size() == MAX_DEPTH) {
+            throw malformed("arrays nested more than " + MAX_DEPTH + " levels deep");
+        }
+        openArrays.addLast(new OpenArray(count));
+        return null;
+    }
+
+    private OperatorNeededException unknownType() {
+        return malformed(String.format("a reply that begins with the byte 0x%02x", line[0]));
     }
 
     private boolean lineIs(String text, int end) {

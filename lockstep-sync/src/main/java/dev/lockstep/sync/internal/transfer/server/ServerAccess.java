@@ -298,7 +298,7 @@ public final class ServerAccess implements AutoCloseable {
      */
     public CompletableFuture<ServerLink> openLink(NodeAddress node, String name, ServerLink.Listener listener) {
         CompletableFuture<ServerLink> link = opener().open(loops.forLink(), node, name, listener);
-        CompletableFuture<Void> unused = link.thenAccept(disconnector::track);
+        var _ = link.thenAccept(disconnector::track);
         return link;
     }
 

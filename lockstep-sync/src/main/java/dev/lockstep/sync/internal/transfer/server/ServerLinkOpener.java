@@ -160,7 +160,7 @@ public final class ServerLinkOpener {
 
     /** Logs in once the deployment's provider has supplied the credentials, which it may do on any thread. */
     private void logIn(ServerLink link, String name, Attempt attempt) {
-        var unused = deployment.resolveCredentials().whenComplete((credentials, failure) -> {
+        var _ = deployment.resolveCredentials().whenComplete((credentials, failure) -> {
             if (failure != null) {
                 attempt.failAndClose(link, RetryLaterException.causesMessage(failure));
             } else {

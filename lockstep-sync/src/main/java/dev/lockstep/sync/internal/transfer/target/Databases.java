@@ -5,11 +5,19 @@ public sealed interface Databases {
 
     Databases ALL = new All();
 
-    default boolean contains(int database) {
-        return !(this instanceof Only(int number)) || number == database;
+    boolean contains(int database);
+
+    record All() implements Databases {
+        @Override
+        public boolean contains(int database) {
+            return true;
+        }
     }
 
-    record All() implements Databases {}
-
-    record Only(int number) implements Databases {}
+    record Only(int number) implements Databases {
+        @Override
+        public boolean contains(int database) {
+            return database == number;
+        }
+    }
 }

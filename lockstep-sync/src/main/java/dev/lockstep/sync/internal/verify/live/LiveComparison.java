@@ -129,7 +129,7 @@ final class LiveComparison implements IncrementalProof.Comparison, KeyChangeNoti
     @Override
     public void onAllKeysChanged() {
         dirtyKeys.markTrackingLost(
-                "the source flushed or swapped a database, or ran a command whose keys cannot" + " be determined");
+                "the source flushed or swapped a database, or ran a command whose keys cannot be determined");
     }
 
     @Override

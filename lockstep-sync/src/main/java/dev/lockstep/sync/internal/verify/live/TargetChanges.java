@@ -80,7 +80,7 @@ final class TargetChanges implements ChangeFeed.Listener, AutoCloseable {
      */
     void keepAlive() {
         for (ChangeFeed feed : feeds) {
-            CompletableFuture<Void> unused = feed.fence();
+            var _ = feed.fence();
         }
     }
 

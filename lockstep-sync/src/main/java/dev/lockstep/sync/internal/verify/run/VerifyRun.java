@@ -101,7 +101,7 @@ public final class VerifyRun implements AutoCloseable {
                 : WriteMonitor.NONE;
         this.startNanos = source.nanoClock().getAsLong();
         this.rate = new RateLimiter(settings.maxKeysPerSecond(), source.nanoClock());
-        AtomicLong number = new AtomicLong();
+
         this.threads = Executors.newCachedThreadPool(
                 Thread.ofPlatform().daemon().name("lockstep-verify-", 1).factory());
     }

@@ -324,7 +324,7 @@ public final class ReadConnection implements Primaries.Connection {
 
         /** Waits until the batch is answered or has failed, but at most until {@code millis} after it was sent. */
         void awaitAtMost(long millis) throws InterruptedException {
-            boolean unused = done.await(
+            var _ = done.await(
                     sentAtNanos + TimeUnit.MILLISECONDS.toNanos(millis) - nanoClock.getAsLong(), TimeUnit.NANOSECONDS);
         }
 
