@@ -1,8 +1,8 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.UploadStatus;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.backup.archive.BackupFolder;
+import dev.lockstep.sync.internal.backup.archive.UploadStatus;
 import dev.lockstep.topology.Message;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -53,12 +53,7 @@ public record BackupListing(
             long keys,
             boolean pinned,
             Instant momentTime,
-            LossCandidate candidate) {
-        /** An incident whose moment is right before it. */
-        public Incident(Instant time, String what, String moment, long keys, boolean pinned) {
-            this(time, what, moment, keys, pinned, time, LossCandidate.LAST);
-        }
-    }
+            LossCandidate candidate) {}
 
     /**
      * The progress of the upload program set with {@link Backup#after}, judged by its exit codes.
@@ -127,7 +122,7 @@ public record BackupListing(
                                     Optional.ofNullable(status.failingSince()),
                                     status.failure())));
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
     }
 }

@@ -1,8 +1,8 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.StaleMarkerFile;
-import dev.lockstep.sync.internal.failure.OperatorNeededException;
+import dev.lockstep.format.internal.failure.OperatorNeededException;
+import dev.lockstep.sync.internal.backup.archive.BackupFolder;
+import dev.lockstep.sync.internal.backup.archive.StaleMarkerFile;
 import dev.lockstep.topology.Message;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -43,26 +43,6 @@ public record BackupState(
         gaps = List.copyOf(gaps);
         damage = List.copyOf(damage);
         damageMessages = List.copyOf(damageMessages);
-    }
-
-    /** Creates a state whose damage is the same text in all languages. */
-    public BackupState(
-            String deployment,
-            Optional<Instant> oldest,
-            Optional<Instant> latest,
-            List<BackupState.Moment> moments,
-            List<BackupState.Gap> gaps,
-            long bytes,
-            List<String> damage) {
-        this(
-                deployment,
-                oldest,
-                latest,
-                moments,
-                gaps,
-                bytes,
-                damage,
-                damage.stream().map(Message::verbatim).toList());
     }
 
     /**
@@ -106,7 +86,7 @@ public record BackupState(
         try {
             return BackupFolder.open(folder).state();
         } catch (OperatorNeededException e) {
-            throw e.toApiException();
+            throw SyncException.from(e);
         }
     }
 }

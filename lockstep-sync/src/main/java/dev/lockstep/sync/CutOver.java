@@ -20,9 +20,4 @@ public record CutOver(
     public CutOver {
         openAfterRestart = List.copyOf(openAfterRestart);
     }
-
-    /** A cut-over that has not closed its source. */
-    public CutOver(boolean done, Duration paused, Duration held) {
-        this(done, paused, held, false, List.of());
-    }
 }

@@ -1,5 +1,2 @@
-/** Runs a continuous backup: replicates each source shard into a folder, records a restore point every second, and deletes expired data. */
-@NullMarked
+/** Backups, and the loading of files. It names neither the live copy nor the comparison. */
 package dev.lockstep.sync.internal.backup;
-
-import org.jspecify.annotations.NullMarked;

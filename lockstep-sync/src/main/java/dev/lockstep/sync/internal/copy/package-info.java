@@ -1,7 +1,7 @@
 /**
- * The life cycle of a copy: startup, and the cut-over that stops the source's writes, verifies the target and hands it to the application.
+ * The live copy, from its checks to its end. It names neither backups nor the internals of the comparison.
+ *
+ * <p>A <em>full copy</em> writes a shard's snapshot. A <em>session</em> is a copy's work from connecting to its next failure. A shard is
+ * <em>live</em> once it has caught up with its source.
  */
-@NullMarked
 package dev.lockstep.sync.internal.copy;
-
-import org.jspecify.annotations.NullMarked;
