@@ -177,11 +177,6 @@
         <version>4.7.7</version>
       </dependency>
       <dependency>
-        <groupId>org.ow2.asm</groupId>
-        <artifactId>asm</artifactId>
-        <version>9.11.1</version>
-      </dependency>
-      <dependency>
         <groupId>org.jline</groupId>
         <artifactId>jline-terminal</artifactId>
         <version>4.7.1</version>
