@@ -59,15 +59,15 @@ class ArchitectureTest {
             "Watch Http",
             "proxy",
             "CertificateExpiry Relay Relays TlsContext",
-            "topology nearcache sync drill doctor cli local",
-            "TopologyWatcher ClientExecution CopyExecution DatabaseExecution CacheProgram Sync CutOverOrder Promotion VerifyRun Observation ServerInspector Deadline BytePump NodeProxy"
-                    + " NameResolver ClientProgram Certificates PeriodicComparison WatcherLoop TopologyMonitor LoadReporter LoadRun ServerLinkOpener LoadProgress Backup BackupAgeOption CutOverCommand VerifyCommand RestorePointArgument AcceptOption EventTimeConverter CopierMain");
+            "topology nearcache format sync drill doctor cli local",
+            "TopologyWatcher DrillClock CopyScenario CacheProgram Sync CutOverOrder Promotion VerifyRun Observation ServerInspector Deadline BytePump NodeProxy"
+                    + " NameResolver ClientProgram Certificates PeriodicComparison WatcherLoop TopologyMonitor LoadReporter LoadRun ServerLinkOpener LoadProgress Backup BackupAgeOption CutOverCommand VerifyCommand RestorePointArgument AcceptOption EventTimeConverter CopierProgram");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(
             "topology client nearcache", "",
             "drill", "CopyPlan CopyPromotion CopyWorkload ActorGroup DatabaseWorkload Schedule Workload",
-            "sync", "CopyContext FileId SpoolRecord TargetLease VerifyRun CutOverOrder",
+            "format sync", "KeyHashes RandomIds FileId SpoolRecord TargetLease VerifyRun CutOverOrder",
             "readthrough", "CachedDatabase");
 
     /** The only internal package that other modules may use. */
@@ -92,13 +92,8 @@ class ArchitectureTest {
             "an exception, an enum or a record of the client's API",
             type -> type.getPackageName().equals("dev.lockstep.client")
                     && (type.isEnum() || type.isRecord() || type.isAssignableTo(Throwable.class)));
-    private static final String SYNC_ROOMS =
-            "No other module names `dev.lockstep.sync.internal`. Each of its packages uses only"
-                    + " itself and those named after it: `copy`, `preflight`, `psync`, `keywise`, `load`, `backup`, `promotion`, `copier`, `memory`, `apply`, `archive`,"
-                    + " `file`, `source`, `sink`, `spool`, `server`, `command`, `rdb`, `key`, `failure`.";
-    private static final String SYNC_JOBS =
-            "The jobs of `sync` do not name each other: `preflight`, `psync`, `keywise`, `load`, `backup`, `promotion`.";
-    private static final DescribedPredicate<JavaClass> SYNC_WORDS = wordsOf("dev.lockstep.sync");
+    private static final DescribedPredicate<JavaClass> SYNC_WORDS =
+            wordsOf("dev.lockstep.sync").or(wordsOf("dev.lockstep.sync.verify"));
     private static final String DRILL_ROOMS =
             "No other module names `dev.lockstep.drill.internal`. Each of its packages uses only"
                     + " itself and those named after it: `client`, `copy`, `database`, `faults`, `report`.";
@@ -147,15 +142,22 @@ class ArchitectureTest {
                                 "org.jspecify..",
                                 "java..",
                                 "javax.."))));
-        rules.put("`client` knows `topology` and no other module. So do `sync`, `doctor` and `proxy`.", () -> {
-            for (String module : List.of("client", "sync", "doctor", "proxy")) {
-                noClasses()
-                        .that(are(module))
-                        .should()
-                        .dependOnClassesThat(modulesOtherThan(module, "topology"))
-                        .check(CODE);
-            }
-        });
+        rules.put(
+                "`client` knows `topology` and no other module. So do `format`, `doctor` and `proxy`. `sync` knows `format` too.",
+                () -> {
+                    for (String module : List.of("client", "format", "doctor", "proxy")) {
+                        noClasses()
+                                .that(are(module))
+                                .should()
+                                .dependOnClassesThat(modulesOtherThan(module, "topology"))
+                                .check(CODE);
+                    }
+                    noClasses()
+                            .that(are("sync"))
+                            .should()
+                            .dependOnClassesThat(modulesOtherThan("sync", "format", "topology"))
+                            .check(CODE);
+                });
         rules.put(
                 "`drill`, `nearcache` and `readthrough` reach the client only through its public API.",
                 holds(throughPublicApi()));
@@ -223,28 +225,23 @@ class ArchitectureTest {
                         .should()
                         .bePublic()));
         rules.put(CLIENT_ROOMS, () -> roomsKeepTheirOrder(CLIENT_ROOMS, CLIENT_WORDS));
-        rules.put(
-                SYNC_ROOMS, () -> roomsKeepTheirOrder(SYNC_ROOMS, SYNC_WORDS.or(wordsOf("dev.lockstep.sync.verify"))));
-        rules.put(SYNC_JOBS, holds(apart("dev.lockstep.sync.internal", SYNC_JOBS)));
         rules.put(DRILL_ROOMS, () -> roomsKeepTheirOrder(DRILL_ROOMS, DRILL_WORDS));
         rules.put(READTHROUGH_LAYERS, () -> roomsKeepTheirOrder(READTHROUGH_LAYERS, apiOf("readthrough")));
         rules.put(STARTER_LAYERS, ArchitectureTest::starterKeepsItsLayers);
         rules.put(DRILLS, holds(apart("dev.lockstep.drill.internal", DRILLS)));
         rules.put(
-                "The API of `sync` is a fixed list of types. Its other public types outside `internal` are deprecated, and `dev.lockstep.sync` hides none.",
+                "Outside `internal`, `sync` has only its API, which is a fixed list of types.",
                 () -> assertThat(CODE.stream()
                                 .filter(type -> type.getPackageName().startsWith("dev.lockstep.sync")
                                         && !type.getPackageName().contains(".internal")
                                         && type.isTopLevelClass()
-                                        && !type.getSimpleName().equals("package-info")
-                                        && (type.getModifiers().contains(JavaModifier.PUBLIC)
-                                                || type.getPackageName().equals("dev.lockstep.sync"))
-                                        && !type.isAnnotatedWith(Deprecated.class))
+                                        && !type.getSimpleName().equals("package-info"))
                                 .map(JavaClass::getSimpleName))
                         .containsExactlyInAnyOrderElementsOf(words(SYNC_API)));
         rules.put(
-                "A public type that is no API for applications begins its Javadoc with `<b>Internal:</b>`, unless its package is `internal`. Exactly these are left out of the published Javadoc, by package or by `@hidden`.",
-                () -> assertThat(DocumentedApi.read().inconsistentlyMarked()).isEmpty());
+                "Nothing is deprecated.",
+                () -> assertThat(Repository.mainSources())
+                        .noneMatch(file -> Repository.read(file).contains("@Deprecated")));
         rules.put(
                 "No documented signature names an internal type.",
                 () -> assertThat(DocumentedApi.read().exposedInternals()).isEmpty());
@@ -342,7 +339,17 @@ class ArchitectureTest {
     @Test
     void theModulesAreAllSeen() {
         for (String module : List.of(
-                "local", "topology", "client", "nearcache", "readthrough", "sync", "watch", "proxy", "drill", "cli")) {
+                "local",
+                "topology",
+                "client",
+                "nearcache",
+                "readthrough",
+                "format",
+                "sync",
+                "watch",
+                "proxy",
+                "drill",
+                "cli")) {
             assertThat(CODE.stream().filter(are(module))).as(module).isNotEmpty();
         }
     }
@@ -362,14 +369,11 @@ class ArchitectureTest {
         DocumentedApi api = new DocumentedApi(
                 "*.internal",
                 List.of(
-                        "package a; /** <b>Internal:</b> Marked.\n@hidden */ public class Marked {}",
-                        "package a; /** <b>Internal:</b> Still shown. */ public class Shown {}",
-                        "package a; /** <b>Internal:</b> In part.\n@hidden */ public class Outer { public enum Kind {} }",
+                        "package a; /** @hidden */ public class Marked {}",
                         "package a.internal; public class Deep {}",
                         "package a; import a.internal.Deep; public record Value(java.util.List<Deep> all) {}",
                         "package a; public interface Api { interface Nested { Marked get(); } }",
                         "package a; public class Clean { Marked a; /** @hidden */ public Marked b; public void c() { new Marked(); } }"));
-        assertThat(api.inconsistentlyMarked()).containsExactly("a.Outer", "a.Shown");
         assertThat(api.exposedInternals()).containsExactly("a.Api names a.Marked", "a.Value names a.internal.Deep");
     }
 

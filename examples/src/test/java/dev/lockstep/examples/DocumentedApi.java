@@ -54,25 +54,6 @@ final class DocumentedApi {
                         .toList());
     }
 
-    /** The types that are marked as internal but shown, even in part, or left out but not marked. */
-    List<String> inconsistentlyMarked() {
-        return types.keySet().stream()
-                .filter(name -> !name.contains(".internal."))
-                .filter(name -> comment(types.get(name)).startsWith("<b>Internal:</b>") != isLeftOut(name)
-                        || (isHidden(types.get(name)) && showsNestedType(types.get(name))))
-                .toList();
-    }
-
-    /** Javadoc 17 lists the nested types of a hidden type, unless they are hidden too. */
-    private boolean showsNestedType(TreePath type) {
-        return ((ClassTree) type.getLeaf())
-                .getMembers().stream()
-                        .filter(member -> member instanceof ClassTree nested
-                                && nested.getModifiers().getFlags().contains(Modifier.PUBLIC))
-                        .map(member -> new TreePath(type, member))
-                        .anyMatch(nested -> !isHidden(nested) || showsNestedType(nested));
-    }
-
     Set<String> exposedInternals() {
         Set<String> exposed = new TreeSet<>();
         types.forEach((name, path) -> {

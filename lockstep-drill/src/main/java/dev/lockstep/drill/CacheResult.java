@@ -31,9 +31,8 @@ public record CacheResult(
      * @param allowed stale reads that the cache's consistency level permits
      * @param part the cache's part of a transaction's latency
      * @param fromReplica reads that loaded their row from a database replica; they are checked like all others
-     * @param excused stale reads from a database replica that do not count as violations. There are two cases: the process ran an older
-     *     Lockstep release; or the process could reach only the replica, and its eventually consistent ({@code SOON_EQUAL}) cache counted
-     *     the read as a replica read
+     * @param excused stale reads from a database replica that do not count as violations: the process could reach only the replica,
+     *     and its {@code SOON_EQUAL} cache counted the read as a replica read
      * @param nearHits reads served by a near cache
      * @param refreshes values that were reloaded before they expired
      * @param refused transactions that failed after writers were {@linkplain DatabaseOutage#dueNanos expected} to have recovered from a

@@ -183,9 +183,8 @@ public record DatabaseResult(
                 cache -> cache.figures().fromReplica());
         table.addCount(
                 "    stale, but exempt",
-                "Stale reads from a database replica that are not violations: either an older Lockstep version"
-                        + " made the read, or an eventually consistent cache (\"soon equal\") could not reach the database"
-                        + " primary.",
+                "Stale reads from a database replica that are not violations: an eventually consistent cache"
+                        + " (\"soon equal\") could not reach the database primary.",
                 cache -> cache.figures().excused());
         table.addCount(
                 "values refreshed before expiry", cache -> cache.figures().refreshes());

@@ -127,13 +127,13 @@ public final class Deployment {
     }
 
     /**
-     * <b>Internal:</b> The credentials for sentinels.
+     * <b>Internal:</b> Whether the sentinels have a password, without reading its file.
      *
      * @hidden
      */
     @SuppressWarnings("InvalidBlockTag")
-    public Login sentinelLogin() {
-        return settings.sentinelLogin;
+    public boolean hasSentinelPassword() {
+        return settings.sentinelLogin.hasPassword();
     }
 
     /** The name under which the sentinels know the primary; null unless the mode is SENTINEL. */

@@ -5,7 +5,7 @@
  * date. A node is published as a primary only after it has reported that role itself, and a newer primary is preferred to an older one.
  * There is no guarantee that the node is still the primary when a command reaches it.
  *
- * <p>The types that are not marked as internal are the API. The implementation is in the packages below {@code internal}.
+ * <p>The implementation is in the packages below {@code internal}.
  */
 @NullMarked
 package dev.lockstep.topology;

@@ -31,11 +31,11 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
 
     /** The lines for a deployment, with its users and TLS. */
     public static RedisCli of(Deployment deployment) {
-        boolean hasSentinelPassword = deployment.sentinelLogin().hasPassword();
         return new RedisCli(
                 COMMAND_PREFIX,
                 options(deployment.username(), deployment.tls()),
-                (hasSentinelPassword ? "REDISCLI_AUTH=\"$REDIS_SENTINEL_PASSWORD\" " : "") + COMMAND_PREFIX,
+                (deployment.hasSentinelPassword() ? "REDISCLI_AUTH=\"$REDIS_SENTINEL_PASSWORD\" " : "")
+                        + COMMAND_PREFIX,
                 options(deployment.sentinelUsername(), deployment.sentinelTls()));
     }
 

@@ -7,6 +7,8 @@ import java.sql.SQLException;
 /** Translates permanent database errors into exceptions that have a reason and say what to do. */
 public final class SqlErrors {
 
+    private static final int ER_LOCK_WAIT_TIMEOUT = 1205;
+
     private SqlErrors() {}
 
     /** Returns a {@link DatabaseException} for a missing table, a missing privilege or a read-only server; otherwise the same exception. */
@@ -81,5 +83,10 @@ public final class SqlErrors {
                 .strip()
                 .replaceAll("\\s+", " ");
         return message.endsWith(".") ? message : message + ".";
+    }
+
+    /** Whether a statement timed out waiting for a lock, as during a backup or a migration. */
+    public static boolean isLockTimeout(SQLException failure) {
+        return "55P03".equals(failure.getSQLState()) || failure.getErrorCode() == ER_LOCK_WAIT_TIMEOUT;
     }
 }

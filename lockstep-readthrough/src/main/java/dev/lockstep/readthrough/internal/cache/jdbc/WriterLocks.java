@@ -2,7 +2,6 @@ package dev.lockstep.readthrough.internal.cache.jdbc;
 
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.DatabaseException.Reason;
-import dev.lockstep.readthrough.internal.follow.log.LogContext;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
@@ -174,7 +173,7 @@ public final class WriterLocks {
                 return readFreeLockIds(statement);
             }
         } catch (SQLException e) {
-            if (dialect.isMysql() && LogContext.isLockTimeout(e)) {
+            if (dialect.isMysql() && SqlErrors.isLockTimeout(e)) {
                 throw new DatabaseException(
                         Reason.TABLE_LOCKED, "The entire table lockstep_lock is locked, for example by a backup.", e);
             }

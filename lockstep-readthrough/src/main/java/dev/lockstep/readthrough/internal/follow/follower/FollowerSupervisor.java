@@ -159,7 +159,7 @@ public final class FollowerSupervisor {
             }
         } catch (SQLException e) {
             dependencies.gate().readFresh(); // throws if the cause is a database outage
-            if (LogContext.isLockTimeout(e)) {
+            if (SqlErrors.isLockTimeout(e)) {
                 throw new SQLTransientException(errorPrefix + "A table is temporarily locked: " + e.getMessage(), e);
             }
             boolean isAuthFailure = String.valueOf(e.getSQLState()).startsWith("28");

@@ -30,8 +30,6 @@ public record LogContext(
 
     public static final String GATE_ACCESS_PREFIX = "The change log follower cannot use the table ";
 
-    private static final int ER_LOCK_WAIT_TIMEOUT = 1205;
-
     private static final String BINLOG_CLIENT = "com.github.shyiko.mysql.binlog.BinaryLogClient";
 
     /** The {@link #schemas} of one of the application's connections. */
@@ -79,10 +77,5 @@ public record LogContext(
     public String gateQuery() {
         return "select state, " + gateSql.serverIdExpression() + ", " + gateSql.refusesWritesExpression() + " from "
                 + gateSql.table() + " where id = 1";
-    }
-
-    /** Whether a statement timed out waiting for a lock, as during a backup or a migration. */
-    public static boolean isLockTimeout(SQLException failure) {
-        return "55P03".equals(failure.getSQLState()) || failure.getErrorCode() == ER_LOCK_WAIT_TIMEOUT;
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.readthrough.internal.follow.mysql;
 
+import dev.lockstep.readthrough.internal.cache.jdbc.SqlErrors;
 import dev.lockstep.readthrough.internal.follow.catalog.TableDiscovery;
 import dev.lockstep.readthrough.internal.follow.log.ChangeBuffer;
 import dev.lockstep.readthrough.internal.follow.log.ChangeLog;
@@ -175,7 +176,7 @@ public final class MysqlLog implements ChangeLog {
             Row.executeUnprepared(
                     connection(), "explain update " + context.gateSql().table() + " set version = 0 where id = 2");
         } catch (SQLException e) {
-            if (LogContext.isLockTimeout(e)) {
+            if (SqlErrors.isLockTimeout(e)) {
                 throw e;
             }
             problems.add(context.gateAccessMessage(e), setUp(problems).grantGateSql());

@@ -1,5 +1,6 @@
 package dev.lockstep.readthrough.internal.follow.postgres;
 
+import dev.lockstep.readthrough.internal.cache.jdbc.SqlErrors;
 import dev.lockstep.readthrough.internal.follow.catalog.TableDiscovery;
 import dev.lockstep.readthrough.internal.follow.log.ChangeBuffer;
 import dev.lockstep.readthrough.internal.follow.log.ChangeLog;
@@ -272,7 +273,7 @@ public final class PostgresLog implements ChangeLog {
                     replication,
                     "CREATE_REPLICATION_SLOT " + slotName + " TEMPORARY LOGICAL pgoutput NOEXPORT_SNAPSHOT");
         } catch (SQLException e) {
-            throw LogContext.isLockTimeout(e) ? transactionTimeoutError() : e;
+            throw SqlErrors.isLockTimeout(e) ? transactionTimeoutError() : e;
         } finally {
             isWaiting.set(false);
         }

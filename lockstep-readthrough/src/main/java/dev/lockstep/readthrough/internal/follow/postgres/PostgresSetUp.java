@@ -1,5 +1,6 @@
 package dev.lockstep.readthrough.internal.follow.postgres;
 
+import dev.lockstep.readthrough.internal.cache.jdbc.SqlErrors;
 import dev.lockstep.readthrough.internal.follow.log.Hosting;
 import dev.lockstep.readthrough.internal.follow.log.LogContext;
 import dev.lockstep.readthrough.internal.follow.log.Row;
@@ -69,7 +70,7 @@ record PostgresSetUp(PostgresQueries queries, LogContext context, SetUpProblems 
         try {
             queries.queryAll(context.gateQuery());
         } catch (SQLException e) {
-            if (LogContext.isLockTimeout(e)) {
+            if (SqlErrors.isLockTimeout(e)) {
                 throw e;
             }
             problems.add(context.gateAccessMessage(e));
