@@ -12,7 +12,7 @@ import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.CertificateValidity;
 import dev.lockstep.topology.internal.Electorate;
 import dev.lockstep.topology.internal.decide.SlotTable;
-import dev.lockstep.topology.internal.probe.Trials;
+import dev.lockstep.topology.internal.switchover.Trials;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;

@@ -2,9 +2,9 @@ package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.NetworkThreads;
-import dev.lockstep.topology.internal.observe.DataListener;
-import dev.lockstep.topology.internal.observe.NodeReport;
 import dev.lockstep.topology.internal.observe.TopologyMonitor;
+import dev.lockstep.topology.internal.probe.DataListener;
+import dev.lockstep.topology.internal.probe.NodeReport;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 

@@ -2,7 +2,7 @@ package dev.lockstep.doctor;
 
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
-import dev.lockstep.topology.internal.probe.Trials;
+import dev.lockstep.topology.internal.switchover.Trials;
 import io.lettuce.core.RedisCommandInterruptedException;
 import io.lettuce.core.RedisException;
 import java.util.ArrayList;

@@ -8,7 +8,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.internal.probe.Trials;
+import dev.lockstep.topology.internal.switchover.Trials;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,7 +3,6 @@ package dev.lockstep.topology.internal.probe;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.ErrorReplies;
-import dev.lockstep.topology.internal.observe.DataListener;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import java.time.Duration;
 import java.util.List;

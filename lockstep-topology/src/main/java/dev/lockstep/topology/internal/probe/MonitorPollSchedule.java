@@ -1,7 +1,5 @@
 package dev.lockstep.topology.internal.probe;
 
-import dev.lockstep.topology.internal.observe.DataListener;
-import dev.lockstep.topology.internal.observe.NodeReport;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;

@@ -20,8 +20,6 @@ import dev.lockstep.topology.internal.decide.ClusterReply;
 import dev.lockstep.topology.internal.decide.FailoverEstimates;
 import dev.lockstep.topology.internal.decide.NodeState;
 import dev.lockstep.topology.internal.decide.ReplicationAddresses;
-import dev.lockstep.topology.internal.observe.DataListener;
-import dev.lockstep.topology.internal.observe.NodeReport;
 import dev.lockstep.topology.internal.probe.IdentityPoller.Identity;
 import dev.lockstep.topology.internal.probe.IdentityPoller.State;
 import dev.lockstep.topology.internal.probe.PollPlan.Query;

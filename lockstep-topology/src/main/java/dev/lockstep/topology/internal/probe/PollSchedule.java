@@ -2,8 +2,6 @@ package dev.lockstep.topology.internal.probe;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.PollBudget;
-import dev.lockstep.topology.internal.observe.DataListener;
-import dev.lockstep.topology.internal.observe.NodeReport;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.function.Consumer;

@@ -2,7 +2,7 @@ package dev.lockstep.watch.internal.monitor;
 
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.internal.observe.DataListener;
+import dev.lockstep.topology.internal.probe.DataListener;
 import dev.lockstep.watch.internal.history.DataSample;
 import java.time.Clock;
 import java.time.Duration;

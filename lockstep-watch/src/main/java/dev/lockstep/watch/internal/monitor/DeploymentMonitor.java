@@ -19,7 +19,7 @@ import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.Topology;
-import dev.lockstep.topology.internal.observe.NodeReport;
+import dev.lockstep.topology.internal.probe.NodeReport;
 import dev.lockstep.watch.internal.history.History;
 import dev.lockstep.watch.internal.model.Event;
 import dev.lockstep.watch.internal.model.Issue;

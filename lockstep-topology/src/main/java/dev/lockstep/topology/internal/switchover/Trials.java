@@ -1,12 +1,9 @@
-package dev.lockstep.topology.internal.probe;
+package dev.lockstep.topology.internal.switchover;
 
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.AdminConnection;
-import dev.lockstep.topology.internal.switchover.AdminConnections;
-import dev.lockstep.topology.internal.switchover.ReplicationLoginCheck;
-import dev.lockstep.topology.internal.switchover.SentinelVoteCheck;
 import io.lettuce.core.RedisException;
 import java.util.Collection;
 import java.util.List;

@@ -1,7 +1,8 @@
-package dev.lockstep.topology.internal.observe;
+package dev.lockstep.topology.internal.probe;
 
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.internal.observe.TopologyMonitor;
 import java.time.Duration;
 
 /**

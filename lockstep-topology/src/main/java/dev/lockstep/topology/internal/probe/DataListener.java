@@ -1,6 +1,7 @@
-package dev.lockstep.topology.internal.observe;
+package dev.lockstep.topology.internal.probe;
 
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.observe.TopologyMonitor;
 import java.time.Duration;
 
 /**
