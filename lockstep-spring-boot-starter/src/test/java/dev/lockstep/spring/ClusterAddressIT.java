@@ -129,6 +129,7 @@ class ClusterAddressIT {
         }
     }
 
+    @SuppressWarnings("deprecation") // Lettuce 6 has no replacement for RedisCredentialsProvider
     static class Credentials {
         // [readme]
         @Bean
