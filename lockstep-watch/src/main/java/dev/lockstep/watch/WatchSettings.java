@@ -56,7 +56,7 @@ public final class WatchSettings {
     }
 
     /**
-     * Monitors the copy whose {@link CopyServer} has this URL. The name defaults to its host and port. Add all processes of one copy under
+     * Monitors the copy whose {@link StatusServer} has this URL. The name defaults to its host and port. Add all processes of one copy under
      * the same name.
      */
     public WatchSettings copy(@Nullable String name, String url) {

@@ -2,7 +2,7 @@
  * Monitors Redis deployments and copies (running {@code lockstep sync} jobs), and provides a web page, Prometheus metrics,
  * JSON and alarms.
  *
- * <p>Start with {@link dev.lockstep.watch.Watch}, which implements {@code lockstep watch}, and {@link dev.lockstep.watch.CopyServer},
+ * <p>Start with {@link dev.lockstep.watch.Watch}, which implements {@code lockstep watch}, and {@link dev.lockstep.watch.StatusServer},
  * through which {@code lockstep sync} reports. Nothing here changes a server, and no name from a server or a user is ever rendered as
  * markup.
  *

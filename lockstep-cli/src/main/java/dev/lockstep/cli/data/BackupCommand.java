@@ -24,10 +24,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/**
- * {@code lockstep backup}: stores a snapshot of each shard and every later write in a folder. A "moment" is a restore point. It is "sound"
- * if it can be restored, and "exact" if it is consistent across all shards.
- */
+/** {@code lockstep backup}: stores a snapshot of each shard and every later write in a folder. */
 @Command(
         name = "backup",
         description = {

@@ -16,7 +16,7 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The result of {@code restore --list}, as text and as JSON (see docs/reference/json.md). A "moment" is a restore point.
+ * The result of {@code restore --list}, as text and as JSON.
  *
  * @param keepSeconds the backup's retention; null if unknown
  * @param moments the named restore points that are consistent across shards
@@ -100,7 +100,6 @@ record BackupList(
                 + (keepSeconds == null
                         ? ""
                         : ", retention " + DurationConverter.format(Duration.ofSeconds(keepSeconds))));
-        // A title that starts with '>' aligns its column to the right.
         Table table = new Table("FROM", "TO", ">KEYS AT START", ">KEYS AT END", ">SIZE", "FOLLOWED BY");
         for (Period period : periods) {
             String gapNote = gaps.stream()

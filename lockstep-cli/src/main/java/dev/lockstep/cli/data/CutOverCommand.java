@@ -165,12 +165,10 @@ public final class CutOverCommand implements Callable<Integer> {
                 output.result(new StopWritersNotice(1, true), stdout -> stdout.line(STOP_THE_WRITERS));
             }
         });
-        // Ctrl-C interrupts the task, and gives the exit code INTERRUPTED.
         return StopSignal.run(ExitCode.INTERRUPTED, () -> {
             // give() submits the request, and waits for the result of the cut-over.
             OrderedCutOver result = request.give();
-            // The facts are the result, printable as text or JSON. False means that this command has no key patterns.
-            CutOverFacts facts = CutOverFacts.of(to, false, result);
+            CutOverFacts facts = CutOverFacts.of(to, /* byPattern= */ false, result);
             output.result(facts, stdout -> facts.print(stdout, adviceAfterFailure(facts)));
             return facts.exitCode();
         });

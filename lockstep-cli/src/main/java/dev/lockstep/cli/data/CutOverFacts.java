@@ -3,14 +3,16 @@ package dev.lockstep.cli.data;
 import dev.lockstep.cli.shared.ExitCode;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.OrderedCutOver;
+import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.Deployment;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 
 /**
- * The result of a cut-over (the last step of a migration: pause the source, compare, end the copy), as text and as JSON.
+ * The result of a cut-over, as text and as JSON.
  *
  * @param cutOver whether the application may switch to the target
  * @param pausedMillis how long writes to the source have been paused
@@ -30,11 +32,7 @@ record CutOverFacts(
         List<String> openAfterRestart,
         VerifyFacts verification) {
 
-    /**
-     * Summarizes a finished cut-over.
-     *
-     * @param byPattern whether {@code --include} or {@code --exclude} selected the keys
-     */
+    /** @param byPattern whether {@code --include} or {@code --exclude} selected the keys */
     static CutOverFacts of(Deployment to, boolean byPattern, OrderedCutOver result) {
         CutOver outcome = result.cutOver();
         return new CutOverFacts(
@@ -46,14 +44,14 @@ record CutOverFacts(
                 outcome.held().toMillis(),
                 outcome.sourceClosed(),
                 outcome.openAfterRestart(),
-                VerifyFacts.of(result.source(), to.toString(), byPattern, result.verification()));
+                VerifyFacts.of(result.source(), to.toString(), byPattern, Member.ONLY, result.verification()));
     }
 
     ExitCode exitCode() {
         if (cutOver) {
             return ExitCode.OK;
         }
-        return verification.verdict().equals("DIFFERENT") ? ExitCode.FINDINGS : ExitCode.FAILURE;
+        return verification.verdict() == VerifyResult.Verdict.DIFFERENT ? ExitCode.FINDINGS : ExitCode.FAILURE;
     }
 
     /** @param adviceAfterFailure says how the copy goes on if there is no cut-over */

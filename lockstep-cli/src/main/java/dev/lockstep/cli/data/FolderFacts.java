@@ -14,8 +14,7 @@ import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The result of {@code verify FOLDER}, which checks a backup or a server's files, as text and as JSON (see docs/reference/json.md). A "moment" is a
- * restore point.
+ * The result of {@code verify FOLDER}, which checks a backup or a server's files, as text and as JSON.
  *
  * @param deep the comparison of the restored data with the live deployment; null without {@code --deep}
  * @param maxAge null without {@code --max-age}
@@ -36,7 +35,7 @@ record FolderFacts(
         @Nullable AgeCheck maxAge) {
 
     /**
-     * The result of {@code --max-age}. It also fails for a stale backup, whose source no longer receives the application's writes.
+     * The result of {@code --max-age}. It also fails for a stale backup.
      *
      * @param restores the time of the latest restore point; null if it cannot be restored
      * @param why the reason for the result

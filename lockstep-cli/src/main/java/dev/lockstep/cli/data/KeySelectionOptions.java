@@ -12,6 +12,9 @@ import picocli.CommandLine.Option;
 /** The options that select keys, and map them. Without them, all keys are selected. */
 final class KeySelectionOptions {
 
+    static final List<String> NAMES =
+            List.of("--include", "--exclude", "--databases", "--map-database", "--map-prefix", "--copy-name");
+
     @Option(
             names = {"--include", "--match"},
             paramLabel = "PATTERN",

@@ -73,7 +73,6 @@ final class LoadProgress implements LoadListener {
         return memoryUnknown;
     }
 
-    /** Warns if the backup is stale, which means that its source no longer receives the application's writes. */
     void warnIfStale(Path backup) {
         BackupState.staleReason(backup).ifPresent(reason -> warning("The backup is stale: " + reason));
     }

@@ -4,11 +4,15 @@ import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.sync.Load;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The options for loading RDB or AOF files into a deployment, shared by {@code restore} and {@code sync --from file:PATH}. */
 final class LoadTargetOptions {
+
+    static final List<String> NAMES =
+            List.of("--allow-eviction", "--ignore-target-memory", "--require-fit", "--in-place", "--kept-keys");
 
     @Option(
             names = "--allow-eviction",

@@ -3,6 +3,7 @@ package dev.lockstep.cli.data;
 import dev.lockstep.cli.shared.FailureHandler;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.sync.Preflight;
+import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.topology.internal.Plural;
 import dev.lockstep.topology.internal.ShellText;
 import java.util.List;
@@ -17,12 +18,11 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
     /**
      * One finding.
      *
-     * @param weight the severity: OK, WARNING or FAILS
      * @param seen what the check observed
      * @param advice empty if there is nothing to do
      * @param unchecked whether the check could not be made, or only in part
      */
-    record FindingFacts(String weight, String seen, String advice, boolean unchecked) {}
+    record FindingFacts(Weight weight, String seen, String advice, boolean unchecked) {}
 
     static PreflightFacts of(DeploymentPair pair, Preflight preflight) {
         return new PreflightFacts(
@@ -32,7 +32,7 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
                 preflight.isClear(),
                 preflight.findings().stream()
                         .map(finding -> new FindingFacts(
-                                finding.weight().name(),
+                                finding.weight(),
                                 FailureHandler.maskPasswords(finding.message()),
                                 finding.advice(),
                                 finding.unchecked()))
@@ -42,19 +42,19 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
     void print(Output output) {
         for (FindingFacts finding : findings) {
             String weight = switch (finding.weight()) {
-                case "OK" -> "ok       ";
-                case "FAILS" -> "FAILS    ";
-                default -> "warning  ";
+                case OK -> "ok       ";
+                case FAILS -> "FAILS    ";
+                case WARNING -> "warning  ";
             };
             // Either form is harmless if it is pasted into a shell.
             String text = finding.seen() + (finding.advice().isEmpty() ? "" : ". " + finding.advice());
             output.line(
-                    Output.isTerminal(1)
+                    Output.stdoutIsTerminal()
                             ? ShellText.behindGutter(weight + text)
                             : weight + ShellText.quoteUnsafe(text));
         }
         long failures = findings.stream()
-                .filter(finding -> finding.weight().equals("FAILS"))
+                .filter(finding -> finding.weight() == Weight.FAILS)
                 .count();
         long unchecked = findings.stream().filter(FindingFacts::unchecked).count();
         output.line(verdict(failures, unchecked) + " Nothing was changed.");

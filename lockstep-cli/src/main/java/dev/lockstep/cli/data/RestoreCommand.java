@@ -23,8 +23,8 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /**
- * {@code lockstep restore}: restores a backup to a point in time (a "moment"). A {@code Restore} is the selected point, and a {@code Load}
- * writes its data to a deployment. The records named {@code ...Facts} are results that print as text or as JSON.
+ * {@code lockstep restore}: restores a backup to a point in time. A {@code Restore} is the selected point, and a {@code Load} writes its
+ * data to a deployment.
  */
 @Command(
         name = "restore",
@@ -48,23 +48,13 @@ import picocli.CommandLine.Parameters;
             "  ${ROOT-COMMAND-NAME} restore backup --until 2026-12-22T14:30:00Z --to redis://new:6379"
         })
 public final class RestoreCommand implements Callable<Integer> {
-    private static final List<String> TARGET_ONLY_OPTIONS = List.of(
-            "--include",
-            "--exclude",
-            "--databases",
-            "--map-database",
-            "--map-prefix",
-            "--copy-name",
-            "--existing",
-            "--rate",
-            "--lose",
-            "--salvage",
-            "--allow-eviction",
-            "--ignore-target-memory",
-            "--require-fit",
-            "--in-place",
-            "--kept-keys",
-            "--dry-run");
+    private static final List<String> TARGET_ONLY_OPTIONS = Stream.of(
+                    KeySelectionOptions.NAMES,
+                    List.of("--existing", "--rate", "--lose", "--salvage"),
+                    LoadTargetOptions.NAMES,
+                    List.of("--dry-run"))
+            .flatMap(List::stream)
+            .toList();
 
     /** The values of {@code --expiry}. */
     private enum Expiry {
@@ -176,7 +166,6 @@ public final class RestoreCommand implements Callable<Integer> {
         Output output = common.output();
         LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
         if (list) {
-            // A backup is stale if its source no longer receives the application's writes.
             progress.warnIfStale(folder);
             return list(output);
         }
@@ -192,7 +181,6 @@ public final class RestoreCommand implements Callable<Integer> {
             }
             output.result(facts, facts::print);
             LoadFacts load = facts.load();
-            // Exit with FINDINGS (3) if --salvage has skipped data. The load is null with --into.
             if (!facts.leftOut().isEmpty()) {
                 return ExitCode.FINDINGS;
             }
@@ -201,10 +189,8 @@ public final class RestoreCommand implements Callable<Integer> {
     }
 
     private int list(Output output) {
-        common.rejectOptions(
-                Stream.concat(Stream.of("--until", "--to", "--into", "--expiry"), TARGET_ONLY_OPTIONS.stream())
-                        .toList(),
-                "--list");
+        common.rejectOptions(List.of("--until", "--to", "--into", "--expiry"), "--list");
+        common.rejectOptions(TARGET_ONLY_OPTIONS, "--list");
         BackupList facts = BackupList.of(BackupListing.of(folder));
         output.result(facts, stdout -> facts.print(stdout, folder));
         return ExitCode.OK.code();
@@ -230,8 +216,7 @@ public final class RestoreCommand implements Callable<Integer> {
                     "--expiry as-then cannot be used with --into, which keeps the original expiry times;"
                             + " use --to instead");
         }
-        // False: --salvage is not available with --into.
-        Restore restore = until.resolve(folder, false);
+        Restore restore = until.resolve(folder, /* salvage= */ false);
         return RestoreFacts.of(restore, null, restore.into(folders, progress));
     }
 }

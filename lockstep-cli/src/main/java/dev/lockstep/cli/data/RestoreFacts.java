@@ -15,7 +15,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The result of {@code restore}, as text and as JSON (see docs/reference/json.md). A "moment" is a restore point.
+ * The result of {@code restore}, as text and as JSON.
  *
  * @param exact whether the restore point is consistent across all shards
  * @param load the result of {@code --to}; null with {@code --into}

@@ -38,11 +38,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /**
- * {@code lockstep sync}: continuously replicates one deployment to another, or loads files once. A member is one of several processes that
- * share a copy. The records named {@code ...Facts} are results that print as text or as JSON.
+ * {@code lockstep sync}: continuously replicates one deployment to another, or loads files once.
  *
- * <p>A cut-over ends a migration: it pauses the source, compares both sides, and stops the copy. It is started by {@code --cut-over}, or by
- * an order (a request) from the separate command {@code lockstep cut-over}. {@link OrderedCutOver} is its result in both cases.
+ * <p>A cut-over is started by {@code --cut-over}, or by an order (a request) from the separate command {@code lockstep cut-over}.
+ * {@link OrderedCutOver} is its result in both cases.
  */
 @Command(
         name = "sync",
@@ -300,15 +299,8 @@ public final class SyncCommand implements Callable<Integer> {
         if (!deployments.files().isEmpty()) {
             return load(output);
         }
-        common.rejectOptionsRequiring(
-                List.of(
-                        "--salvage",
-                        "--allow-eviction",
-                        "--ignore-target-memory",
-                        "--require-fit",
-                        "--in-place",
-                        "--kept-keys"),
-                "--from file:PATH");
+        common.rejectOptionsRequiring(List.of("--salvage"), "--from file:PATH");
+        common.rejectOptionsRequiring(LoadTargetOptions.NAMES, "--from file:PATH");
         if (existing == Existing.KEEP) {
             throw common.usageError("--existing keep works only with --from file:PATH or the restore command. To sync"
                     + " from a running server, use --existing fail to require an empty target, or --existing replace"
@@ -319,7 +311,6 @@ public final class SyncCommand implements Callable<Integer> {
                 common.validate(() -> applyOptions(Sync.from(deployments.from()).to(deployments.to()))
                         .member(member)
                         .pinTarget(pinTarget));
-        // The address and token of the HTTP server; empty without --listen.
         Optional<Access> access = common.validate(serviceOptions::httpAccess);
         Verify verify = common.validate(() -> newVerify().rate(serviceOptions.verifyRate()));
         if (dryRun) {
@@ -405,7 +396,6 @@ public final class SyncCommand implements Callable<Integer> {
             throws InterruptedException {
         SyncRateTracker rates = new SyncRateTracker(
                 deployments.from().toString(), deployments.to().toString(), member);
-        // The service runs the HTTP server of --listen and the periodic comparison of --verify-every.
         try (SyncService service = new SyncService(rates, member)) {
             // First, so that a port that is taken leaves the servers untouched.
             access.map(service::listen).ifPresent(uri -> log.printMessage("Listening on " + uri));
@@ -471,9 +461,8 @@ public final class SyncCommand implements Callable<Integer> {
             throws InterruptedException {
         // Check at least once a second, so that a failure ends the command even if --interval is long.
         Duration pollInterval = Collections.min(List.of(serviceOptions.interval(), MAX_POLL_INTERVAL));
-        // Redraw in place only for plain text, and if stdout (descriptor 1) is a terminal.
-        try (Screen screen =
-                Screen.open(output, !output.isJson() && !serviceOptions.isLogEnabled() && Output.isTerminal(1))) {
+        boolean inPlace = !output.isJson() && !serviceOptions.isLogEnabled() && Output.stdoutIsTerminal();
+        try (Screen screen = Screen.open(output, inPlace)) {
             Consumer<SyncFacts> show =
                     facts -> output.result(facts, stdout -> printProgress(facts, log, stdout, screen));
             AtomicReference<Duration> nextShown = new AtomicReference<>(Duration.ZERO);
@@ -540,7 +529,7 @@ public final class SyncCommand implements Callable<Integer> {
     private void printProgress(SyncFacts facts, SyncLog log, Output output, Screen screen) {
         if (serviceOptions.isLogEnabled()) {
             log.info("After " + SyncText.line(facts));
-        } else if (Output.isTerminal(1)) {
+        } else if (Output.stdoutIsTerminal()) {
             screen.show(SyncText.lines(facts));
         } else {
             output.line(SyncText.line(facts));

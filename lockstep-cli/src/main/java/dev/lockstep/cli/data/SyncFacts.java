@@ -29,7 +29,6 @@ record SyncFacts(
     /**
      * One shard of the source.
      *
-     * @param phase CONNECTING, FULL_COPY, CATCH_UP or LIVE
      * @param snapshotBytes how much of the snapshot has been copied
      * @param snapshotTotalBytes the size of the snapshot; null until the source reports it
      * @param keys how many keys of the snapshot have been copied
@@ -45,7 +44,7 @@ record SyncFacts(
      */
     record ShardFacts(
             String shard,
-            String phase,
+            SyncProgress.Phase phase,
             long snapshotBytes,
             @Nullable Long snapshotTotalBytes,
             long keys,
@@ -65,7 +64,7 @@ record SyncFacts(
             Long totalBytes = progress.snapshotTotal() < 0 ? null : (Long) progress.snapshotTotal();
             return new ShardFacts(
                     progress.shard(),
-                    progress.phase().name(),
+                    progress.phase(),
                     progress.snapshotBytes(),
                     totalBytes,
                     progress.keys(),

@@ -14,11 +14,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Reports the events of {@code sync}. Most appear only with {@code --log}, because otherwise the progress display shows them.
- *
- * <p>A {@code Lane} is the progress of one source shard. The spool is the folder that buffers data which the target has not applied yet.
- */
+/** Reports the events of {@code sync}. Most appear only with {@code --log}, because otherwise the progress display shows them. */
 final class SyncLog implements SyncListener, CutOverListener {
     private static final Logger LOG = LoggerFactory.getLogger(SyncLog.class);
 
@@ -63,7 +59,7 @@ final class SyncLog implements SyncListener, CutOverListener {
 
     @Override
     public void phase(String shard, SyncProgress.Phase phase) {
-        info(shard + ": " + SyncText.phase(phase.name()));
+        info(shard + ": " + SyncText.phase(phase));
     }
 
     /** Called if the target already has keys, which the copy will replace. A count of 100,000 or more is only a lower bound. */
@@ -82,7 +78,7 @@ final class SyncLog implements SyncListener, CutOverListener {
     @Override
     public void step(String line) {
         // On a terminal, this cut-over step would corrupt the progress display. The cut-over command shows it anyway.
-        if (logEnabled || !Output.isTerminal(1)) {
+        if (logEnabled || !Output.stdoutIsTerminal()) {
             printMessage(line);
         }
     }

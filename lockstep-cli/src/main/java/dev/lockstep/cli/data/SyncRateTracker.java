@@ -18,10 +18,7 @@ import java.util.function.Function;
 import java.util.function.LongBinaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Computes the throughput of {@code sync} over a sliding window, and builds its progress reports. A lane is the progress of one source
- * shard, and a unit is a command or transaction. Thread-safe.
- */
+/** Computes the throughput of {@code sync} over a sliding window, and builds its progress reports. Thread-safe. */
 final class SyncRateTracker {
     private static final Duration WINDOW = Duration.ofSeconds(10);
 
@@ -57,16 +54,12 @@ final class SyncRateTracker {
         List<ShardFacts> shards = new ArrayList<>();
         for (SyncProgress.Lane progress : current.lanes()) {
             Sample oldest = addAndGetOldest(progress, current.elapsed());
-            shards.add(ShardFacts.of(
-                    progress,
-                    perSecond(
-                            progress.keys() - oldest.progress().keys(),
-                            current.elapsed().minus(oldest.elapsed())),
-                    progress.phase() == SyncProgress.Phase.CONNECTING
-                            ? null
-                            : perSecond(
-                                    bytes(progress) - bytes(oldest.progress()),
-                                    current.elapsed().minus(oldest.elapsed()))));
+            Duration time = current.elapsed().minus(oldest.elapsed());
+            Long keysPerSecond = perSecond(progress.keys() - oldest.progress().keys(), time);
+            Long bytesPerSecond = progress.phase() == SyncProgress.Phase.CONNECTING
+                    ? null
+                    : perSecond(bytes(progress) - bytes(oldest.progress()), time);
+            shards.add(ShardFacts.of(progress, keysPerSecond, bytesPerSecond));
         }
         return new SyncFacts(1, from, to, current.elapsed().toMillis(), current.isInStep(), shards, member);
     }
@@ -84,7 +77,6 @@ final class SyncRateTracker {
         // lag.
         boolean endIsKnown = phase == SyncProgress.Phase.FULL_COPY
                 && shards.stream().allMatch(shard -> shard.secondsLeft() != null || shard.lagBytes() != null);
-        // The problem of the first shard that is held up, if any.
         Message problem = current.lanes().stream()
                 .filter(SyncProgress.Lane::isHindered)
                 .map(shard -> Message.join(

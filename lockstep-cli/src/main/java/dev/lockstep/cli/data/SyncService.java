@@ -9,8 +9,8 @@ import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.watch.Access;
-import dev.lockstep.watch.CopyServer;
 import dev.lockstep.watch.CopyState;
+import dev.lockstep.watch.StatusServer;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import java.net.URI;
@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * The background services of {@code sync}: its HTTP server and its periodic comparisons. The command's thread controls it, and the server's
- * threads read it. A member is one of several processes that share a copy.
+ * threads read it.
  */
 final class SyncService implements AutoCloseable {
     private static final SyncProgress NOT_STARTED = new SyncProgress(Duration.ZERO, List.of());
@@ -35,7 +35,7 @@ final class SyncService implements AutoCloseable {
     private volatile @Nullable Message stopReason;
 
     private volatile @Nullable PeriodicComparison comparison;
-    private @Nullable CopyServer server;
+    private @Nullable StatusServer server;
 
     SyncService(SyncRateTracker rates, Member member) {
         this.rates = rates;
@@ -44,7 +44,7 @@ final class SyncService implements AutoCloseable {
 
     /** Starts the server, which says "connecting" until there is a copy to {@link #attach}. */
     URI listen(Access access) {
-        server = new CopyServer(access, this::state, this::bindMeters);
+        server = StatusServer.ofCopy(access, this::state, this::bindMeters);
         return server.uri();
     }
 

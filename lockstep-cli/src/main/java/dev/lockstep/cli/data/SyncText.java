@@ -7,7 +7,9 @@ import static org.jline.utils.AttributedStyle.YELLOW;
 import dev.lockstep.cli.data.SyncFacts.ShardFacts;
 import dev.lockstep.cli.shared.SizeConverter;
 import dev.lockstep.cli.shared.Table;
+import dev.lockstep.sync.SyncProgress.Phase;
 import dev.lockstep.topology.internal.Plural;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -18,8 +20,6 @@ import org.jspecify.annotations.Nullable;
 /** Formats the progress of {@code sync}: as a table for a terminal, or as one line. No information is conveyed by colour alone. */
 final class SyncText {
     private static final long MILLIS_PER_SECOND = 1_000;
-    private static final long SECONDS_PER_MINUTE = 60;
-    private static final long SECONDS_PER_HOUR = 3_600;
 
     private SyncText() {}
 
@@ -28,7 +28,6 @@ final class SyncText {
         lines.add(new AttributedString("Source: " + facts.from() + "  Target: " + facts.to() + member(facts)
                 + "  Elapsed: " + formatSeconds(facts.elapsedMillis() / MILLIS_PER_SECOND)));
         lines.add(AttributedString.EMPTY);
-        // A title that starts with '>' aligns its column to the right.
         Table table =
                 new Table("SHARD", "PHASE", ">SNAPSHOT", ">KEYS", ">RATE", ">ETA", ">LAG", ">LAG TIME", "PROBLEM");
         for (ShardFacts shard : facts.shards()) {
@@ -57,8 +56,6 @@ final class SyncText {
     }
 
     private static String text(ShardFacts shard) {
-        // During the full copy: the snapshot's progress, rate and remaining time. Afterwards: the lag and rate. While
-        // connecting: nothing.
         String details;
         if (isCopying(shard)) {
             details = snapshot(shard) + ", " + Plural.of(shard.keys(), "key")
@@ -85,19 +82,19 @@ final class SyncText {
     }
 
     private static boolean isCopying(ShardFacts shard) {
-        return shard.phase().equals("FULL_COPY");
+        return shard.phase() == Phase.FULL_COPY;
     }
 
     private static String phase(ShardFacts shard) {
         return shard.awaitsSnapshot() ? "waiting for snapshot" : phase(shard.phase());
     }
 
-    /** The words for the name of a phase. */
-    static String phase(String name) {
-        return switch (name) {
-            case "FULL_COPY" -> "full copy";
-            case "CATCH_UP" -> "catching up";
-            default -> name.toLowerCase(Locale.ROOT);
+    static String phase(Phase phase) {
+        return switch (phase) {
+            case CONNECTING -> "connecting";
+            case FULL_COPY -> "full copy";
+            case CATCH_UP -> "catching up";
+            case LIVE -> "live";
         };
     }
 
@@ -132,15 +129,12 @@ final class SyncText {
     }
 
     static String formatSeconds(long seconds) {
-        if (seconds < SECONDS_PER_MINUTE) {
+        Duration time = Duration.ofSeconds(seconds);
+        if (time.toMinutes() < 1) {
             return seconds + " s";
         }
-        return seconds < SECONDS_PER_HOUR
-                ? String.format(Locale.ROOT, "%d:%02d min", seconds / SECONDS_PER_MINUTE, seconds % SECONDS_PER_MINUTE)
-                : String.format(
-                        Locale.ROOT,
-                        "%d:%02d h",
-                        seconds / SECONDS_PER_HOUR,
-                        seconds % SECONDS_PER_HOUR / SECONDS_PER_MINUTE);
+        return time.toHours() < 1
+                ? String.format(Locale.ROOT, "%d:%02d min", time.toMinutes(), time.toSecondsPart())
+                : String.format(Locale.ROOT, "%d:%02d h", time.toHours(), time.toMinutesPart());
     }
 }

@@ -19,16 +19,14 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/**
- * {@code lockstep verify}: compares two deployments, or checks the integrity of a backup. A "moment" is a restore point, and a gap is a
- * period without one. The records named {@code ...Facts} are results that print as text or as JSON.
- */
+/** {@code lockstep verify}: compares two deployments, or checks the integrity of a backup. */
 @Command(
         name = "verify",
         modelTransformer = DeploymentPair.NotRequired.class,
@@ -62,21 +60,12 @@ import picocli.CommandLine.Parameters;
             "  ${ROOT-COMMAND-NAME} verify --from redis://old:6379 --to redis-cluster://new:7000"
         })
 public final class VerifyCommand implements Callable<Integer> {
-    private static final List<String> COMPARISON_OPTIONS = List.of(
-            "--from",
-            "--to",
-            "--include",
-            "--exclude",
-            "--databases",
-            "--map-database",
-            "--map-prefix",
-            "--copy-name",
-            "--member",
-            "--rate",
-            "--patience",
-            "--name",
-            "--fail-on-empty",
-            "--lose");
+    private static final List<String> COMPARISON_OPTIONS = Stream.of(
+                    List.of("--from", "--to"),
+                    KeySelectionOptions.NAMES,
+                    List.of("--member", "--rate", "--patience", "--name", "--fail-on-empty", "--lose"))
+            .flatMap(List::stream)
+            .toList();
 
     @Parameters(paramLabel = "DIR", arity = "0..1", description = "A backup or server data directory to check.")
     private @Nullable Path folder;

@@ -5,7 +5,6 @@ import dev.lockstep.cli.shared.Table;
 import dev.lockstep.sync.Member;
 import dev.lockstep.sync.verify.Difference;
 import dev.lockstep.sync.verify.VerifyResult;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.Plural;
 import java.util.List;
 import java.util.Locale;
@@ -15,7 +14,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * The result of comparing two deployments, as text and as JSON.
  *
- * @param verdict EQUAL, DIFFERENT or UNSETTLED
  * @param keys how many keys of the source were compared
  * @param differences keys that differ, up to the limit of {@code --name}
  * @param unsettledKeys keys without a result, for example because they kept changing, up to the same limit
@@ -26,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  */
 record VerifyFacts(
         int schemaVersion,
-        String verdict,
+        VerifyResult.Verdict verdict,
         String from,
         String to,
         long keys,
@@ -44,18 +42,10 @@ record VerifyFacts(
         return of(pair.from().toString(), pair.to().toString(), keys.hasPatterns(), member, result);
     }
 
-    static VerifyFacts of(Deployment from, Deployment to, boolean byPattern, VerifyResult result) {
-        return of(from.toString(), to.toString(), byPattern, result);
-    }
-
-    static VerifyFacts of(String from, String to, boolean byPattern, VerifyResult result) {
-        return of(from, to, byPattern, Member.ONLY, result);
-    }
-
-    private static VerifyFacts of(String from, String to, boolean byPattern, Member member, VerifyResult result) {
+    static VerifyFacts of(String from, String to, boolean byPattern, Member member, VerifyResult result) {
         return new VerifyFacts(
                 1,
-                result.verdict().name(),
+                result.verdict(),
                 from,
                 to,
                 result.keys(),
@@ -88,7 +78,7 @@ record VerifyFacts(
         }
         print(output, "DIFFERENCE", differences, differing);
         print(output, "WHY INCONCLUSIVE", unsettledKeys, unsettled);
-        if (verdict.equals(VerifyResult.Verdict.UNSETTLED.name()) && unsettled > 0) {
+        if (verdict == VerifyResult.Verdict.UNSETTLED && unsettled > 0) {
             output.line("");
             output.line(
                     "A key that keeps changing can be proven neither equal nor different. It is found equal if it rests within"

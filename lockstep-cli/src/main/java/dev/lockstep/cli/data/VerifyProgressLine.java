@@ -12,7 +12,7 @@ final class VerifyProgressLine implements VerifyListener, AutoCloseable {
     private static final long MILLIS_PER_SECOND = 1_000;
 
     private final Output output;
-    private final boolean terminal = Output.isTerminal(2);
+    private final boolean terminal = Output.stderrIsTerminal();
     private VerifyProgress.@Nullable Phase phase;
     private int database;
     private Duration phaseStart = Duration.ZERO;

@@ -71,7 +71,6 @@ record CopyFacts(
                 result.kills().size(),
                 result.killsInFullCopy(),
                 result.figures().caughtUpMillis(),
-                // struck() lists the injected faults.
                 result.struck().stream().map(CopyFacts::fault).toList(),
                 result.findings().stream()
                         .map(check -> new JudgedFacts(

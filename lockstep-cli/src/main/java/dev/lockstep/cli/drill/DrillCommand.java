@@ -126,8 +126,7 @@ public final class DrillCommand implements Callable<Integer> {
 
     private Campaign planCampaign(int count, DrillProgress progress) {
         return switch (options.workload()) {
-            // True: this is a campaign, whose faults are always drawn from the seed.
-            case CLIENT -> new Campaign(options.clientSettings(true), count, out, progress);
+            case CLIENT -> new Campaign(options.clientSettings(/* isCampaign= */ true), count, out, progress);
             case SYNC -> new Campaign(options.copySettings(), count, out, progress);
             case DATABASE -> new Campaign(options.databaseSettings(), count, out, progress);
         };
@@ -137,7 +136,7 @@ public final class DrillCommand implements Callable<Integer> {
         return switch (options.workload()) {
             case CLIENT -> {
                 Drill<DrillResult> drill =
-                        Drill.of(options.clientSettings(false)).listener(progress);
+                        Drill.of(options.clientSettings(/* isCampaign= */ false)).listener(progress);
                 yield () -> writeReport(drill.run());
             }
             case SYNC -> {

@@ -12,7 +12,7 @@ final class DrillProgress implements DrillListener {
     private static final long SECONDS_BETWEEN_LINES = 10;
 
     private final Output output;
-    private final boolean terminal = Output.isTerminal(2);
+    private final boolean terminal = Output.stderrIsTerminal();
     private long lastPrintedSecond;
 
     DrillProgress(Output output) {

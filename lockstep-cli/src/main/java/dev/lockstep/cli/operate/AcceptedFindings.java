@@ -40,7 +40,6 @@ final class AcceptedFindings {
     private List<Finding> notAccepted(String name, List<Finding> findings) {
         List<Finding> notAccepted = new ArrayList<>();
         for (Finding finding : findings) {
-            // Acceptance.of() finds the --accept rule that covers this finding, if there is one.
             Acceptance.of(acceptances, name, finding, now)
                     .ifPresentOrElse(
                             each -> accepted.add(new Entry(name, finding, each.until())),

@@ -199,7 +199,6 @@ record DeploymentStatus(
         return kind.equals("cluster");
     }
 
-    /** Whether any server has answered. */
     boolean anyServerAnswered() {
         return sentinels.stream().anyMatch(SentinelStatus::reachable)
                 || shards.stream()
@@ -261,41 +260,22 @@ record DeploymentStatus(
         return !node.reachable() && node.wasProbed() && node.info() == null && shard.hasInStep(node);
     }
 
-    /**
-     * Builds a node's status. {@code primary} is the node against which lag is measured; null if there is none, or for the primary itself.
-     */
+    /** @param primary the node against which lag is measured; null if there is none, or for the primary itself */
     private static NodeStatus node(Node node, @Nullable Node primary, boolean hidden) {
         ReplicationInfo info = node.info();
-        if (info == null) {
-            return new NodeStatus(
-                    node.address().toString(),
-                    null,
-                    node.reachable(),
-                    node.problem(),
-                    node.version(),
-                    node.runId(),
-                    null,
-                    null,
-                    null,
-                    null,
-                    null,
-                    primary == null ? null : lagSeconds(node.address(), primary.info()),
-                    hidden,
-                    node.wasProbed());
-        }
-        boolean replica = info.role() == Role.REPLICA;
+        ReplicationInfo asReplica = info != null && info.role() == Role.REPLICA ? info : null;
         return new NodeStatus(
                 node.address().toString(),
-                info.role().name().toLowerCase(Locale.ROOT),
+                info == null ? null : info.role().name().toLowerCase(Locale.ROOT),
                 node.reachable(),
                 node.problem(),
                 node.version(),
                 node.runId(),
-                info.position().replicationId(),
-                info.position().offset(),
-                replica ? link(info) : null,
-                replica && info.linkDownSeconds() >= 0 ? info.linkDownSeconds() : null,
-                primary == null ? null : lagBytes(info.position(), primary.position()),
+                info == null ? null : info.position().replicationId(),
+                info == null ? null : info.position().offset(),
+                asReplica == null ? null : link(asReplica),
+                asReplica == null || asReplica.linkDownSeconds() < 0 ? null : asReplica.linkDownSeconds(),
+                info == null || primary == null ? null : lagBytes(info.position(), primary.position()),
                 primary == null ? null : lagSeconds(node.address(), primary.info()),
                 hidden,
                 node.wasProbed());

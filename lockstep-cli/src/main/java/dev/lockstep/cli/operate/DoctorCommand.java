@@ -68,8 +68,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     @Option(
             names = "--fix-script",
-            description =
-                    "Print the fixes as a shell script. Risky commands run only if" + " you enable them in the script.")
+            description = "Print the fixes as a shell script. Risky commands run only if you enable them in the script.")
     private boolean fixScript;
 
     @Option(
@@ -120,8 +119,6 @@ public final class DoctorCommand implements Callable<Integer> {
                         deployments.stream().map(NamedDeployment::name),
                         backupFolders.stream().map(Path::toString))
                 .toList();
-        // Removes the findings that the user has acknowledged with --accept. They are listed separately, and do not
-        // affect the exit code.
         AcceptedFindings accepted = common.validate(() -> accept.newFilter(names));
         return StopSignal.run(ExitCode.INTERRUPTED, () -> run(output, accepted));
     }
@@ -142,7 +139,7 @@ public final class DoctorCommand implements Callable<Integer> {
 
     private ExitCode run(Output output, AcceptedFindings accepted) {
         // A person wants the advice now. A short failover must not fail a script.
-        boolean isInteractive = Output.isTerminal(1);
+        boolean isInteractive = Output.stdoutIsTerminal();
         List<Report> reports = new ArrayList<>();
         List<NamedReport> namedReports = new ArrayList<>();
         for (NamedDeployment each : deployments) {
@@ -177,7 +174,6 @@ public final class DoctorCommand implements Callable<Integer> {
                 stdout.lines((findings.isEmpty() ? summary : summary.addHint()).lines());
             }
         });
-        // servers() counts the servers that answered.
         if (reports.stream().anyMatch(report -> report.servers() == 0)) {
             return ExitCode.CANNOT_CONNECT;
         }

@@ -19,6 +19,7 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jline.utils.AttributedString;
 import org.jline.utils.AttributedStringBuilder;
@@ -142,14 +143,10 @@ final class DoctorSummary {
         if (belowErrors && !warnings.isEmpty() && lines.size() > MAX_LINES) {
             lines.subList(before, lines.size()).clear();
             blankLine();
-            warnings.stream()
-                    .collect(Collectors.groupingBy(Finding::code, LinkedHashMap::new, Collectors.toList()))
-                    .forEach((code, same) -> paragraph(
-                            "",
-                            "WARN " + code,
-                            style(Severity.WARN),
-                            ": " + same.getFirst().seen()
-                                    + (same.size() == 1 ? "" : " (and " + (same.size() - 1) + " more)")));
+            groupBy(warnings, Finding::code).forEach((code, same) -> {
+                String others = same.size() == 1 ? "" : " (and " + (same.size() - 1) + " more)";
+                paragraph("", "WARN " + code, style(Severity.WARN), ": " + same.getFirst().seen() + others);
+            });
         }
     }
 
@@ -166,11 +163,8 @@ final class DoctorSummary {
 
     /** Findings with the same risk and fix share these lines. */
     private void addGrouped(List<Finding> findings) {
-        Map<List<Object>, List<Finding>> groups = findings.stream()
-                .collect(Collectors.groupingBy(
-                        each -> List.of(each.severity(), each.code(), each.matters(), each.fixSummary()),
-                        LinkedHashMap::new,
-                        Collectors.toList()));
+        Map<List<Object>, List<Finding>> groups =
+                groupBy(findings, each -> List.of(each.severity(), each.code(), each.matters(), each.fixSummary()));
         for (List<Finding> group : groups.values()) {
             Finding first = group.getFirst();
             blankLine().heading(first);
@@ -186,8 +180,7 @@ final class DoctorSummary {
 
     /** One paragraph for each reason, since a permission is usually missing on all servers. */
     private void addNotChecked(List<NotChecked> notChecked) {
-        Map<String, List<NotChecked>> byReason = notChecked.stream()
-                .collect(Collectors.groupingBy(NotChecked::why, LinkedHashMap::new, Collectors.toList()));
+        Map<String, List<NotChecked>> byReason = groupBy(notChecked, NotChecked::why);
         if (!byReason.isEmpty()) {
             blankLine();
         }
@@ -198,6 +191,11 @@ final class DoctorSummary {
             String where = servers.size() == 1 ? servers.getFirst() : Plural.of(servers.size(), "server");
             text("", Plural.of(checks, "check") + " skipped on " + where + ": " + why);
         });
+    }
+
+    /** Keeps the order of first appearance. */
+    private static <T, K> Map<K, List<T>> groupBy(List<T> items, Function<T, K> key) {
+        return items.stream().collect(Collectors.groupingBy(key, LinkedHashMap::new, Collectors.toList()));
     }
 
     private void heading(Finding finding) {
@@ -261,11 +259,7 @@ final class DoctorSummary {
     }
 
     private static String count(List<Finding> findings, Severity severity, String noun) {
-        return Plural.of(
-                findings.stream()
-                        .filter(finding -> finding.severity() == severity)
-                        .count(),
-                noun);
+        return Plural.of(withSeverity(findings, severity).size(), noun);
     }
 
     private static AttributedStyle style(Severity severity) {

@@ -13,10 +13,11 @@ import dev.lockstep.proxy.ProxyStatus;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.watch.Access;
-import dev.lockstep.watch.MetricsServer;
+import dev.lockstep.watch.StatusServer;
 import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
+import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Locale;
@@ -169,18 +170,12 @@ public final class ProxyCommand implements Callable<Integer> {
         Consumer<String> print = log ? text -> output.event(Level.INFO, text) : output::line;
         return StopSignal.run(ExitCode.OK, () -> {
             try (Proxy proxy = Proxy.start(settings);
-                    MetricsServer http = access == null
-                            ? null
-                            : new MetricsServer(
-                                    access,
-                                    () -> proxy.status().ready(),
-                                    registry -> bindMeters(proxy.status(), proxy.risks(), registry))) {
+                    StatusServer http = access == null ? null : serveStatus(access, proxy)) {
                 if (http != null) {
                     print.accept("Metrics are at " + http.uri().resolve("/metrics"));
                 }
-                print.accept("The proxy listens on "
-                        + new NodeAddress(
-                                proxy.address().getHostString(), proxy.address().getPort()));
+                InetSocketAddress address = proxy.address();
+                print.accept("The proxy listens on " + new NodeAddress(address.getHostString(), address.getPort()));
                 try {
                     Systemd.notifyReady();
                     new CountDownLatch(1).await();
@@ -214,6 +209,11 @@ public final class ProxyCommand implements Callable<Integer> {
             throw common.usageError("TLS for clients requires both --tls-cert and --tls-key");
         }
         return settings;
+    }
+
+    private static StatusServer serveStatus(Access access, Proxy proxy) {
+        return StatusServer.ofProxy(
+                access, () -> proxy.status().ready(), registry -> bindMeters(proxy.status(), proxy.risks(), registry));
     }
 
     private static void bindMeters(ProxyStatus status, Set<ProxyRisk> risks, MeterRegistry registry) {

@@ -102,14 +102,13 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     private ExitCode run(Output output) throws InterruptedException {
-        // An Observation polls the servers, and provides snapshots of their state and problems (findings).
         try (Observation observation = new Observation(deployment)) {
             // A person wants the advice now. For a script, a short failover has never been a failure.
             Optional<Finding> outage = observation.confirmedOutage();
             if (outage.isPresent() && watchInterval != null) {
                 return watch(observation, watchInterval, output);
             }
-            if (outage.isPresent() && Output.isTerminal(1)) {
+            if (outage.isPresent() && Output.stdoutIsTerminal()) {
                 show(toStatus(observation, observation.snapshot()), output::lines, output);
                 return failOn != null ? ExitCode.FINDINGS : ExitCode.CANNOT_CONNECT;
             }
@@ -131,7 +130,6 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     private ExitCode showOnce(Observation observation, Output output) {
-        // A settled snapshot has only the findings that two checks, one second apart, both show.
         Snapshot snapshot = observation.settledSnapshot();
         DeploymentStatus status = toStatus(observation, snapshot);
         show(status, output::lines, output);
@@ -182,7 +180,7 @@ public final class StatusCommand implements Callable<Integer> {
         output.result(
                 status,
                 _ -> screen.show(
-                        Output.isTerminal(1)
+                        Output.stdoutIsTerminal()
                                 ? StatusText.terminalLines(status, Output.terminalColumns())
                                 : StatusText.lines(status)));
     }

@@ -108,7 +108,6 @@ final class StatusText {
     private static void appendShards(DeploymentStatus status, List<AttributedString> lines) {
         boolean cluster = status.isCluster();
         String title = cluster ? "SHARD" : status.shards().getFirst().name();
-        // A title that starts with '>' aligns its column to the right.
         Table table = new Table(title, "ADDRESS", "STATE", ">LAG", ">ACKED", "LINK", "SERVER");
         status.shards().forEach(shard -> addNodeRows(shard, table));
         Iterator<AttributedString> rows = table.lines().iterator();
@@ -158,7 +157,6 @@ final class StatusText {
     }
 
     private static AttributedString state(String expectedRole, NodeStatus node) {
-        // A hidden replica is unreachable from here, with no sign that it is down.
         if (node.hidden()) {
             return new AttributedString("hidden");
         }

@@ -149,7 +149,6 @@ public final class WatchCommand implements Callable<Integer> {
             Path folder = TypedPath.of(named.value());
             settings.backup(named.name(), folder, () -> backupAge.examine(folder));
         }
-        // The findings that the user has acknowledged with --accept.
         accepted.parseAll().forEach(settings::accept);
         if (replicaLag != null) {
             settings.replicaLag(replicaLag);

@@ -149,7 +149,7 @@ public final class FailureHandler
             LoggerFactory.getLogger(FailureHandler.class).error("{}", messageOf(failure));
         } else {
             String message = messageOf(failure);
-            err.println(Output.isTerminal(2) ? forTerminal(message) : "lockstep: " + makeShellSafe(message));
+            err.println(Output.stderrIsTerminal() ? forTerminal(message) : "lockstep: " + makeShellSafe(message));
         }
         if (common.isDebug()) {
             failure.printStackTrace(err);

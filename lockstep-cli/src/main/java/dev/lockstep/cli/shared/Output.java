@@ -31,8 +31,16 @@ public final class Output {
         this.service = service;
     }
 
-    /** Whether stdout (1) or stderr (2) is a terminal. The launcher passes that, since asking the C library slows the start. */
-    public static boolean isTerminal(int descriptor) {
+    public static boolean stdoutIsTerminal() {
+        return isTerminal(1);
+    }
+
+    public static boolean stderrIsTerminal() {
+        return isTerminal(2);
+    }
+
+    /** The launcher passes the answer, since asking the C library slows the start. */
+    private static boolean isTerminal(int descriptor) {
         String terminals = System.getProperty("lockstep.terminals");
         return terminals == null
                 ? Isatty.test(descriptor)
@@ -62,7 +70,7 @@ public final class Output {
 
     /** Prints lines, in colour if colour is on. */
     public void lines(List<AttributedString> lines) {
-        boolean coloured = color.isEnabled(isTerminal(1));
+        boolean coloured = color.isEnabled(stdoutIsTerminal());
         lines.forEach(line -> out.println(coloured ? line.toAnsi() : line.toString()));
     }
 

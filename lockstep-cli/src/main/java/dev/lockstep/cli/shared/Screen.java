@@ -20,8 +20,7 @@ public interface Screen extends AutoCloseable {
 
     /** Returns a screen that redraws in place, if that is asked for and possible. */
     static Screen open(Output output, boolean inPlace) {
-        // File descriptor 1 is stdout.
-        if (inPlace && Output.isTerminal(1)) {
+        if (inPlace && Output.stdoutIsTerminal()) {
             try {
                 // Turn off JLine's signal handlers, because StopSignal handles Ctrl-C.
                 Terminal terminal = TerminalBuilder.builder()

@@ -133,7 +133,7 @@ class SyncTextTest {
         SyncFacts facts =
                 at(3, new Lane("one", Phase.CONNECTING, 0, -1, 0, 0, 0, 0, 0, "", false, Message.EMPTY, true));
         assertThat(SyncText.line(facts)).isEqualTo("3 s  one: waiting for snapshot");
-        assertThat(facts.shards().get(0).phase()).isEqualTo("CONNECTING");
+        assertThat(facts.shards().get(0).phase()).isEqualTo(Phase.CONNECTING);
     }
 
     @Test

@@ -3,6 +3,7 @@ package dev.lockstep.cli.data;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.cli.shared.PlainOutput;
+import dev.lockstep.sync.Member;
 import dev.lockstep.sync.verify.Difference;
 import dev.lockstep.sync.verify.Difference.Finding;
 import dev.lockstep.sync.verify.Difference.Kind;
@@ -26,7 +27,8 @@ class VerifyTextTest {
     private static String printed(VerifyResult result) {
         StringWriter out = new StringWriter();
         PrintWriter writer = new PrintWriter(out, true);
-        VerifyFacts.of(SOURCE, TARGET, false, result).print(PlainOutput.to(writer, writer));
+        VerifyFacts.of(SOURCE.toString(), TARGET.toString(), false, Member.ONLY, result)
+                .print(PlainOutput.to(writer, writer));
         return out.toString();
     }
 
@@ -83,9 +85,10 @@ class VerifyTextTest {
     @Test
     void withoutACutOverTheSourceTakesWritesAgain() {
         VerifyFacts different = VerifyFacts.of(
-                SOURCE,
-                TARGET,
+                SOURCE.toString(),
+                TARGET.toString(),
                 false,
+                Member.ONLY,
                 new VerifyResult(9, 1, 0, List.of(), List.of(), List.of(), List.of(), Duration.ofSeconds(1)));
         StringWriter out = new StringWriter();
         PrintWriter writer = new PrintWriter(out, true);

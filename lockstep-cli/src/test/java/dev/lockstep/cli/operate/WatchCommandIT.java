@@ -9,7 +9,7 @@ import dev.lockstep.cli.Run;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.watch.Access;
-import dev.lockstep.watch.CopyServer;
+import dev.lockstep.watch.StatusServer;
 import dev.lockstep.watch.CopyState;
 import java.io.IOException;
 import java.io.InputStream;
@@ -59,7 +59,7 @@ class WatchCommandIT {
                         .replicas(2)
                         .config("repl-diskless-sync-delay", "0")
                         .start();
-                CopyServer copy = new CopyServer(Access.of("0", null), () -> COPY, registry -> {})) {
+                StatusServer copy = StatusServer.ofCopy(Access.of("0", null), () -> COPY, registry -> {})) {
             String uri = group.uri().replace("#", "?connectTimeout=5000ms&socketTimeout=5000ms#");
             Run backup = Run.of("backup", "--from", uri, "--dir", temp + "/backup", "--once");
             assertThat(backup.code()).as(backup.err()).isZero();

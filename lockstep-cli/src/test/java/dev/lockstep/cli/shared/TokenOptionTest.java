@@ -2,7 +2,7 @@ package dev.lockstep.cli.shared;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.watch.CopyServer;
+import dev.lockstep.watch.StatusServer;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.nio.file.Files;
@@ -19,7 +19,7 @@ class TokenOptionTest {
     void aChangedFileCountsAtOnceUnlessItHasNoToken(@TempDir Path folder) throws IOException {
         Path file = Files.writeString(Files.createTempFile(folder, "token", ""), FIRST);
         TokenOption option = CommandLine.populateCommand(new TokenOption(), "--token-file=" + file);
-        try (CopyServer server = new CopyServer(
+        try (StatusServer server = StatusServer.ofCopy(
                 option.httpAccess("0"),
                 () -> {
                     throw new AssertionError("only the meters are asked for");
@@ -37,7 +37,7 @@ class TokenOptionTest {
         }
     }
 
-    private static int status(CopyServer server, String token) throws IOException {
+    private static int status(StatusServer server, String token) throws IOException {
         HttpURLConnection connection =
                 (HttpURLConnection) server.uri().resolve("/metrics").toURL().openConnection();
         try {

@@ -27,7 +27,7 @@ import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 
-/** Monitors one copy by polling the {@code CopyServer} of each of its processes ("members"), one round at a time. */
+/** Monitors one copy by polling the {@code StatusServer} of each of its members, one round at a time. */
 public final class CopyMonitor {
 
     /** The path at which {@code sync} serves its {@link CopyState}. */

@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.watch.Access;
-import dev.lockstep.watch.CopyServer;
+import dev.lockstep.watch.StatusServer;
 import dev.lockstep.watch.CopyState;
 import dev.lockstep.watch.CopyState.Comparison;
 import dev.lockstep.watch.internal.io.HttpReply;
@@ -28,16 +28,16 @@ import org.junit.jupiter.api.Test;
 class CopyMembersTest {
 
     private volatile List<CopyState> states = List.of(live(0, 100), live(1, 700), live(2, 0));
-    private final List<CopyServer> servers = IntStream.range(0, 3)
-            .mapToObj(place -> new CopyServer(Access.of("0", null), () -> states.get(place), registry -> {}))
+    private final List<StatusServer> servers = IntStream.range(0, 3)
+            .mapToObj(place -> StatusServer.ofCopy(Access.of("0", null), () -> states.get(place), registry -> {}))
             .toList();
-    private final List<URI> urls = servers.stream().map(CopyServer::uri).toList();
+    private final List<URI> urls = servers.stream().map(StatusServer::uri).toList();
     private CopyMonitor copy = follow(urls);
     private long now;
 
     @AfterEach
     void stop() {
-        servers.forEach(CopyServer::close);
+        servers.forEach(StatusServer::close);
     }
 
     private static CopyMonitor follow(List<URI> urls) {
