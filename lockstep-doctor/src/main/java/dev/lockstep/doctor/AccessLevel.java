@@ -67,7 +67,6 @@ enum AccessLevel {
         UnaryOperator<String> rewrite = command -> call.matcher(command)
                 .replaceAll(match ->
                         targetsSentinel(facts, match.group(1)) ? "$0" : "$1" + Matcher.quoteReplacement(adminOptions));
-        // A "decision" is a commented-out command: unwrap it, rewrite it, and comment it out again.
         List<Message> original = fix.split(Separator.LINE).toList();
         List<Message> lines = new ArrayList<>();
         for (Message line : original) {

@@ -8,6 +8,7 @@ import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.doctor.internal.NoPrimary;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Message.Separator;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.Keyspace;
@@ -15,18 +16,13 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Health check rules on whether the servers accept writes now, and on what may soon stop them. {@code facts.trials()} holds the results of
- * test connections and logins.
- */
+/** Health check rules on whether the servers accept writes now, and on what may soon stop them. */
 final class AvailabilityRules {
 
     private static final long MAX_CLOCK_SKEW_MILLIS = 2_000;
 
-    /** Each rule has a code, the queries that a server must have answered to be checked, and the check itself. */
     static final List<Rule> ALL = List.of(
             Rule.ofState("no-primary", Set.of(), AvailabilityRules::noPrimary),
             Rule.ofState("writes-refused", Set.of(INFO), AvailabilityRules::writesRefused),
@@ -109,48 +105,41 @@ final class AvailabilityRules {
     }
 
     private static void writesRefused(ObservedFacts facts, Reporter reporter) {
-        facts.shards().stream()
-                .flatMap(shard -> Stream.ofNullable(shard.primary()))
-                .forEach(primary -> {
-                    // No write is attempted: the refusals are derived from INFO and the settings.
-                    for (WriteCheck.Refusal refusal : facts.writeCheck(primary).refusals()) {
-                        reporter.error(
-                                primary.where(),
-                                Message.of("doctor.writes-refused", primary.where(), refusal.error()),
-                                Message.of("doctor.writes-refused.risk"),
-                                refusal.fix());
-                    }
-                });
+        for (Server primary : facts.shardPrimaries()) {
+            for (WriteCheck.Refusal refusal : facts.writeCheck(primary).refusals()) {
+                reporter.error(
+                        primary.where(),
+                        Message.of("doctor.writes-refused", primary.where(), refusal.error()),
+                        Message.of("doctor.writes-refused.risk"),
+                        refusal.fix());
+            }
+        }
     }
 
     /** Skips hidden replicas, which are unreachable only because they have a provider's internal address. */
     private static void replicaDown(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
-            shard.replicas().stream()
-                    .filter(replica -> !replica.node().reachable())
-                    .filter(replica -> facts.asHiddenReplica(shard, replica).isEmpty())
-                    .forEach(replica -> {
-                        // If the primary lists the replica as in sync, the replica is running, and only this process
-                        // cannot reach it.
-                        boolean inSync = shard.shard().hasInStep(replica.node());
-                        reporter.warn(
-                                replica.where(),
-                                Message.join(
-                                        Separator.SEMICOLON,
-                                        describeUnreachable(
-                                                Message.of("doctor.where.replica", replica.where()),
-                                                replica.node().wasProbed(),
-                                                replica.node().problemMessage()),
-                                        LossRules.describeFailingFullSyncs(shard, replica)),
-                                inSync
-                                        ? Message.of("doctor.replica-down.in-sync.risk")
-                                        : Message.of("doctor.replica-down.risk"),
-                                inSync
-                                        ? FixText.of(Message.of("doctor.replica-down.in-sync.fix"))
-                                        : OutageFixes.forRunningServer(replica)
-                                                .orElseGet(() -> startOrForget(facts, shard)));
-                    });
+            for (Server replica : shard.replicas()) {
+                if (!replica.isReachable() && facts.asHiddenReplica(shard, replica).isEmpty()) {
+                    replicaDown(facts, shard, replica, reporter);
+                }
+            }
         }
+    }
+
+    private static void replicaDown(ObservedFacts facts, ShardServers shard, Server replica, Reporter reporter) {
+        Node node = replica.node();
+        Message unreachable = describeUnreachable(
+                Message.of("doctor.where.replica", replica.where()), node.wasProbed(), node.problemMessage());
+        // If the primary lists the replica as in sync, the replica is running, and only this process cannot reach it.
+        boolean inSync = shard.shard().hasInStep(node);
+        reporter.warn(
+                replica.where(),
+                Message.join(Separator.SEMICOLON, unreachable, LossRules.describeFailingFullSyncs(shard, replica)),
+                inSync ? Message.of("doctor.replica-down.in-sync.risk") : Message.of("doctor.replica-down.risk"),
+                inSync
+                        ? FixText.of(Message.of("doctor.replica-down.in-sync.fix"))
+                        : OutageFixes.forRunningServer(replica).orElseGet(() -> startOrForget(facts, shard)));
     }
 
     private static FixText startOrForget(ObservedFacts facts, ShardServers shard) {
@@ -209,8 +198,7 @@ final class AvailabilityRules {
                                 primary.where(),
                                 primary.settings().text("maxmemory-policy")),
                         Message.of("doctor.nothing-to-evict.risk"),
-                        new FixText()
-                                .add(Message.of("doctor.nothing-to-evict.fix"))
+                        FixText.of(Message.of("doctor.nothing-to-evict.fix"))
                                 .addOptIn(
                                         Message.of("doctor.nothing-to-evict.policy"),
                                         facts.recommendedSettings(primary)
@@ -240,7 +228,7 @@ final class AvailabilityRules {
      */
     private static void lastConnectionTaken(ObservedFacts facts, Reporter reporter) {
         facts.servers()
-                .filter(server -> server.node().reachable()
+                .filter(server -> server.isReachable()
                         && server.queryStatus().errors().values().stream()
                                 .map(Message::toString)
                                 .anyMatch(ErrorReplies::isMaxClients))

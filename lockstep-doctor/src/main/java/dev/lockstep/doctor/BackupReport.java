@@ -97,11 +97,6 @@ public record BackupReport(
         return withFindings(List.copyOf(all));
     }
 
-    /** @param maxAge how old the last sound moment may be */
-    public static BackupReport of(String folder, Content content, Duration maxAge, Instant now) {
-        return of(folder, content, null, maxAge, now);
-    }
-
     /** @param maxAge how old the last sound moment may be. It also caps the tolerance for a failing or late upload */
     public static BackupReport of(
             String folder, Content content, @Nullable Upload upload, Duration maxAge, Instant now) {

@@ -64,9 +64,7 @@ final class ClusterForecast {
             return Optional.of(new FailoverForecast(
                     FailoverForecast.Kind.UNDETECTED, Message.of("doctor.failover.cluster.undetected")));
         }
-        List<ShardServers> voters = facts.shards().stream()
-                .filter(each -> !each.shard().slots().isEmpty())
-                .toList();
+        List<ShardServers> voters = facts.shardsWithSlots();
         long up = voters.stream()
                 .filter(each -> each.hasReachablePrimary()
                         || observersOf(facts, each).stream().noneMatch(Observer::missesPrimary))
@@ -75,8 +73,7 @@ final class ClusterForecast {
             return Optional.of(
                     FailoverForecast.impossible(Message.of("doctor.failover.cluster.no-majority", up, voters.size())));
         }
-        boolean noneHasSynced = shard.replicas().stream()
-                .filter(replica -> replica.node().reachable())
+        boolean noneHasSynced = shard.reachableReplicas().stream()
                 .allMatch(replica ->
                         replica.hasNeverSynced() && !replica.settings().is("cluster-replica-validity-factor", "0"));
         return FailoverForecast.withoutCandidate(shard)

@@ -8,13 +8,13 @@ import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.RedisCli;
 import dev.lockstep.topology.internal.SlotMigration;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.stream.Collectors;
@@ -31,7 +31,6 @@ final class ClusterRules {
     private static final long MIN_NODE_TIMEOUT_MILLIS = 500;
     private static final long MAX_NODE_TIMEOUT_MILLIS = 60_000;
 
-    /** Each rule has a code, the queries that a server must have answered to be checked, and the check itself. */
     static final List<Rule> ALL = List.of(
             Rule.ofState("uncovered-slots", Set.of(), ClusterRules::uncoveredSlots),
             Rule.ofState("cluster-down", Set.of(CLUSTER_INFO), ClusterRules::clusterDown),
@@ -63,20 +62,13 @@ final class ClusterRules {
                         || (shard.primary() != null && shard.primary().reachable()))) {
             return FixText.of(Message.of("doctor.slots.after-outage"));
         }
-        boolean allReachable = facts.topology().shards().stream()
-                .flatMap(shard -> shard.nodes())
-                .allMatch(Node::reachable);
-        return facts.servers()
-                .filter(_ -> allReachable)
-                .findFirst()
-                .map(server -> FixText.of(Message.of("doctor.slots.fix"))
-                        .addOptIn(
-                                Message.of("doctor.slots.fix.caveat"),
-                                facts.cli()
-                                        .cluster("fix "
-                                                + RedisCli.quoted(
-                                                        server.address().toString()))))
-                .orElse(FixText.of(Message.of("doctor.slots.start-nodes")));
+        Optional<Server> entry = facts.servers().findFirst();
+        if (entry.isEmpty() || !facts.nodes().allMatch(Node::reachable)) {
+            return FixText.of(Message.of("doctor.slots.start-nodes"));
+        }
+        String address = RedisCli.quoted(entry.get().address().toString());
+        return FixText.of(Message.of("doctor.slots.fix"))
+                .addOptIn(Message.of("doctor.slots.fix.caveat"), facts.cli().cluster("fix " + address));
     }
 
     private static void uncoveredSlots(ObservedFacts facts, Reporter reporter) {
@@ -135,10 +127,7 @@ final class ClusterRules {
 
     /** No shard lists such a node, unless this process has seen it as a primary. Only a note, since old entries are common. */
     private static void nodeFailed(ObservedFacts facts, Reporter reporter) {
-        Set<NodeAddress> known = facts.topology().shards().stream()
-                .flatMap(Shard::nodes)
-                .map(Node::address)
-                .collect(Collectors.toSet());
+        Set<NodeAddress> known = facts.nodes().map(Node::address).collect(Collectors.toSet());
         facts.servers()
                 .flatMap(server -> Stream.ofNullable(server.slots()))
                 .flatMap(table -> table.failedWithoutSlots().stream())

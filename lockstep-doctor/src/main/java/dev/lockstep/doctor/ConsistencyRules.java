@@ -27,7 +27,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Health check rules on whether the servers match in their keys, and in what is not replicated (users, modules, settings), so that a
- * failover changes nothing for applications. A "persist step" tells the user how to make a change survive a restart.
+ * failover changes nothing for applications.
  */
 final class ConsistencyRules {
 
@@ -37,7 +37,6 @@ final class ConsistencyRules {
     /** A smaller difference may be normal churn between two replies. */
     private static final long MIN_MISSING_KEYS = 100;
 
-    /** Each rule has a code, the queries that a server must have answered to be checked, and the check itself. */
     static final List<Rule> ALL = List.of(
             Rule.ofConfig("replica-lacks-keys", Set.of(INFO), ConsistencyRules::replicaLacksKeys),
             Rule.ofConfig("passwords-differ", Set.of(SETTINGS), ConsistencyRules::passwords),
@@ -50,7 +49,7 @@ final class ConsistencyRules {
     private ConsistencyRules() {}
 
     /**
-     * Reports nodes that rejected a test login ("trial") with another node's masteruser and masterauth. Any node may become the primary,
+     * Reports nodes that rejected a test login with another node's masteruser and masterauth. Any node may become the primary,
      * and must then accept the logins of all others.
      */
     private static void passwords(ObservedFacts facts, Reporter reporter) {
@@ -99,9 +98,8 @@ final class ConsistencyRules {
                             }));
         }
         // A failing login may be all that keeps a server from syncing: a replica whose primary restarted empty, or a
-        // former primary
-        // that is about to be demoted. If it may have more data, the summary says so, and the commands are commented
-        // out.
+        // former primary that is about to be demoted. If it may have more data, the summary says so, and the commands
+        // are commented out.
         long primaryKeys = shard.all().findFirst().map(Server::keys).orElse(0L);
         return shard.replicas().stream()
                 .filter(replica -> (replica.info().is("master_link_status", "down") || replica.isPrimary())
@@ -227,7 +225,7 @@ final class ConsistencyRules {
     }
 
     private static FixText copyUsers(List<String> users, Server primary, Server replica) {
-        FixText fix = new FixText().add(Message.of("doctor.users-differ.fix"));
+        FixText fix = FixText.of(Message.of("doctor.users-differ.fix"));
         users.forEach(user -> fix.add(replica.withUserPersistStep(
                 primary.usersAndModules().copyUser(primary.cli(), user, primary.address(), replica.address()),
                 primary.usersAndModules().usersWithQuotes().stream()
@@ -289,20 +287,20 @@ final class ConsistencyRules {
     private static void memory(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             shard.all()
-                    .max(Comparator.comparingLong(RecommendedSettings::maxMemoryBytes))
-                    .ifPresent(largest -> shard.all()
-                            .filter(server -> RecommendedSettings.maxMemoryBytes(server)
-                                    < RecommendedSettings.maxMemoryBytes(largest))
-                            .forEach(server -> reporter.warn(
-                                    server.where(),
-                                    Message.of(
-                                            "doctor.memory-differs",
-                                            server.where(),
-                                            largest.where(),
-                                            Server.formatBytes(RecommendedSettings.maxMemoryBytes(server))),
-                                    Message.of("doctor.memory-differs.risk"),
-                                    FixText.of(Message.of("doctor.memory-differs.fix"))
-                                            .add(new RecommendedSettings(shard).maxMemoryFix()))));
+                    .max(Comparator.comparingLong(Server::maxMemoryBytes))
+                    .ifPresent(largest -> shard.all().forEach(server -> lessMemory(shard, server, largest, reporter)));
+        }
+    }
+
+    private static void lessMemory(ShardServers shard, Server server, Server largest, Reporter reporter) {
+        long bytes = server.maxMemoryBytes();
+        if (bytes < largest.maxMemoryBytes()) {
+            reporter.warn(
+                    server.where(),
+                    Message.of("doctor.memory-differs", server.where(), largest.where(), Server.formatBytes(bytes)),
+                    Message.of("doctor.memory-differs.risk"),
+                    FixText.of(Message.of("doctor.memory-differs.fix"))
+                            .add(new RecommendedSettings(shard).maxMemoryFix()));
         }
     }
 

@@ -36,13 +36,10 @@ final class FactCollector {
 
     static final Message NOT_REACHED = Message.of("doctor.unchecked.unreachable");
 
-    /** Polls the servers in the background, and so knows which exist and which are reachable. */
     private final TopologyWatcher watcher;
 
     private final Supplier<Map<NodeAddress, CertificateValidity>> certificates;
-    /** Runs the queries (INFO, CONFIG GET, ...) on one server. */
     private final ServerInspector inspector;
-    /** Opens test connections to a standalone address, to detect a DNS change, a load balancer, or a proxy without backends. */
     private final EndpointProbe endpointProbe;
 
     /** @param certificates supplies the TLS certificates seen so far, by server */
@@ -143,26 +140,25 @@ final class FactCollector {
         if (watcher.deployment().mode() == Deployment.Mode.SENTINEL && !hasReachablePrimary(shard)) {
             queries.add(Query.COMMANDS); // for those that promote a replica
         }
-        CompletableFuture<@Nullable Server> primary = shard.primary() == null
-                ? CompletableFuture.completedFuture(null)
-                : inspectDataNode(shard, shard.primary(), queries, thorough).thenApply(server -> server);
-        List<CompletableFuture<Server>> replicas = shard.replicas().stream()
+        List<CompletableFuture<Server>> servers = shard.nodes()
                 .map(node -> inspectDataNode(shard, node, queries, thorough))
                 .toList();
-        return CompletableFuture.allOf(
-                        Stream.concat(Stream.of(primary), replicas.stream()).toArray(CompletableFuture[]::new))
-                .thenApply(_ -> {
-                    Server primaryServer = primary.join();
-                    List<Server> replicaServers =
-                            replicas.stream().map(CompletableFuture::join).toList();
-                    Shard inspected = new Shard(
-                            shard.name(),
-                            shard.slots(),
-                            shard.epoch(),
-                            primaryServer == null ? null : primaryServer.node(),
-                            replicaServers.stream().map(Server::node).toList());
-                    return new ShardServers(inspected, primaryServer, replicaServers);
-                });
+        return CompletableFuture.allOf(servers.toArray(CompletableFuture[]::new))
+                .thenApply(_ -> withServers(
+                        shard, servers.stream().map(CompletableFuture::join).toList()));
+    }
+
+    /** @param servers in the order of {@link Shard#nodes}, which begins with the primary */
+    private static ShardServers withServers(Shard shard, List<Server> servers) {
+        Server primary = shard.primary() == null ? null : servers.getFirst();
+        List<Server> replicas = servers.subList(primary == null ? 0 : 1, servers.size());
+        Shard inspected = new Shard(
+                shard.name(),
+                shard.slots(),
+                shard.epoch(),
+                primary == null ? null : primary.node(),
+                replicas.stream().map(Server::node).toList());
+        return new ShardServers(inspected, primary, replicas);
     }
 
     private CompletableFuture<Server> inspectDataNode(Shard shard, Node node, Set<Query> queries, boolean thorough) {
@@ -176,7 +172,6 @@ final class FactCollector {
                     ? inspectSlowNode(where, node, queries)
                     : inspector.inspectDataNode(where, node, queries);
         }
-        // orFallback stops waiting as soon as the watcher finds the server unreachable.
         return node.reachable()
                 ? UnreachableFallback.orFallback(
                         watcher, node.address(), inspector.inspectDataNode(where, node, queries), unreachable)
@@ -195,14 +190,13 @@ final class FactCollector {
     }
 
     private CompletableFuture<Sentinel> inspectSentinel(SentinelView view, Set<Query> queries, boolean thorough) {
-        Location where = Location.ofSentinel(view.address());
-        Supplier<Sentinel> unreachable = () -> inspector.unreachable(where, view, NOT_REACHED);
+        Supplier<Sentinel> unreachable = () -> inspector.unreachable(view, NOT_REACHED);
         if (thorough) {
-            return inspector.inspectSentinel(where, view, queries);
+            return inspector.inspectSentinel(view, queries);
         }
         return view.reachable()
                 ? UnreachableFallback.orFallback(
-                        watcher, view.address(), inspector.inspectSentinel(where, view, queries), unreachable)
+                        watcher, view.address(), inspector.inspectSentinel(view, queries), unreachable)
                 : CompletableFuture.completedFuture(unreachable.get());
     }
 
@@ -220,7 +214,7 @@ final class FactCollector {
                 .map(line -> line.address().split("@", 2)[0])
                 .collect(Collectors.toSet());
         return shard.replicas().stream()
-                .filter(server -> !server.node().reachable()
+                .filter(server -> !server.isReachable()
                         && owners.equals(Set.of(server.address().toString())))
                 .findFirst()
                 .map(owner -> new ShardServers(

@@ -5,7 +5,6 @@ import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.ProblemCause;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -125,19 +124,16 @@ record FailoverForecast(Kind kind, Message advice) {
 
     /** Present if no replica can be promoted. */
     static Optional<FailoverForecast> withoutCandidate(ShardServers shard) {
-        List<Server> reachable = shard.replicas().stream()
-                .filter(replica -> replica.node().reachable())
-                .toList();
-        if (reachable.isEmpty()) {
+        if (shard.reachableReplicas().isEmpty()) {
             return Optional.of(impossible(Message.of("doctor.failover.no-replica")));
         }
-        return reachable.stream().anyMatch(replica -> replica.node().promotable())
-                ? Optional.empty()
-                : Optional.of(impossible(Message.of("doctor.failover.not-promotable")));
+        return shard.promotableReplicas().isEmpty()
+                ? Optional.of(impossible(Message.of("doctor.failover.not-promotable")))
+                : Optional.empty();
     }
 
     /** The time until the promotion in whole seconds, given that until the failure is detected. */
     static long secondsUntilPromotion(long detectionMillis) {
-        return (Math.max(0, detectionMillis) + ELECTION_MILLIS + 999) / 1_000;
+        return Math.ceilDiv(Math.max(0, detectionMillis) + ELECTION_MILLIS, 1_000);
     }
 }

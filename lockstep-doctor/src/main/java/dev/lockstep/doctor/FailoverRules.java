@@ -19,10 +19,6 @@ import org.jspecify.annotations.Nullable;
 /** Health check rules on whether a replica can safely take over. */
 final class FailoverRules {
 
-    /**
-     * Each rule has a code, the queries that a server must have answered to be checked, and the check itself. With startup grace, findings
-     * are only notes while a server of the shard has just started.
-     */
     static final List<Rule> ALL = List.of(
             Rule.ofState("wrong-role", Set.of(), FailoverRules::wrongRole).withStartupGrace(),
             Rule.ofState("foreign-replica", Set.of(), FailoverRules::foreignReplica),
@@ -96,20 +92,16 @@ final class FailoverRules {
     private static void foreignReplica(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
-            ReplicationInfo primaryInfo = primary != null && reportsRole(primary, Role.PRIMARY)
-                    ? primary.node().info()
-                    : null;
+            ReplicationInfo primaryInfo = primary == null ? null : infoInRole(primary, Role.PRIMARY);
             if (primary == null || primaryInfo == null || facts.isCluster()) {
                 continue;
             }
+            String primaryId = primaryInfo.position().replicationId();
             for (Server replica : shard.replicas()) {
-                ReplicationInfo info =
-                        reportsRole(replica, Role.REPLICA) ? replica.node().info() : null;
+                ReplicationInfo info = infoInRole(replica, Role.REPLICA);
                 if (info != null
                         && info.linkUp()
-                        && !info.position()
-                                .replicationId()
-                                .equals(primaryInfo.position().replicationId())
+                        && !info.position().replicationId().equals(primaryId)
                         && !info.position().replicationId().equals(primaryInfo.parentReplicationId())
                         && shard.all().noneMatch(member -> member.address().equals(info.primary()))) {
                     reporter.warn(
@@ -140,8 +132,13 @@ final class FailoverRules {
     }
 
     private static boolean reportsRole(Server server, Role role) {
+        return infoInRole(server, role) != null;
+    }
+
+    /** Null unless the server is reachable, and reports this role. */
+    private static @Nullable ReplicationInfo infoInRole(Server server, Role role) {
         ReplicationInfo info = server.node().info();
-        return server.node().reachable() && info != null && info.role() == role;
+        return server.isReachable() && info != null && info.role() == role ? info : null;
     }
 
     private static void nobodyMayTakeOver(ObservedFacts facts, Reporter reporter) {
@@ -149,25 +146,20 @@ final class FailoverRules {
         if (facts.deployment().mode() == Deployment.Mode.STANDALONE) {
             return;
         }
+        String setting = cluster ? "cluster-replica-no-failover" : "replica-priority";
+        String forbidding = cluster ? "yes" : "0";
+        String allowing = cluster ? "no" : "100";
         for (ShardServers shard : facts.shards()) {
             boolean nonePromotable = !shard.replicas().isEmpty()
                     && shard.replicas().stream()
-                            .allMatch(replica -> cluster
-                                    ? replica.settings().is("cluster-replica-no-failover", "yes")
-                                    : replica.settings().is("replica-priority", "0"));
+                            .allMatch(replica -> replica.settings().is(setting, forbidding));
             if (nonePromotable) {
-                Server first = shard.replicas().getFirst();
-                String setting = cluster ? "cluster-replica-no-failover" : "replica-priority";
-                String value = cluster ? "no" : "100";
                 reporter.error(
                         shard.where(),
-                        Message.of(
-                                "doctor.nobody-may-take-over",
-                                shard.where().label(),
-                                cluster ? "cluster-replica-no-failover yes" : "replica-priority 0"),
+                        Message.of("doctor.nobody-may-take-over", shard.where().label(), setting + " " + forbidding),
                         Message.of("doctor.no-quorum.risk"),
-                        FixText.of(Message.of("doctor.nobody-may-take-over.fix", setting, value))
-                                .add(first.configSetFix(setting, value)));
+                        FixText.of(Message.of("doctor.nobody-may-take-over.fix", setting, allowing))
+                                .add(shard.replicas().getFirst().configSetFix(setting, allowing)));
             }
         }
     }

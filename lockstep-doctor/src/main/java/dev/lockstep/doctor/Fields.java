@@ -22,6 +22,10 @@ record Fields(Map<String, String> values) {
         return values.getOrDefault(name, "");
     }
 
+    boolean has(String name) {
+        return values.containsKey(name);
+    }
+
     boolean is(String name, String value) {
         return value.equals(values.get(name));
     }

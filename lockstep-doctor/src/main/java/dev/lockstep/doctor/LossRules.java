@@ -32,10 +32,6 @@ final class LossRules {
     /** Above this size a full sync takes more than a few seconds, so a small backlog is a warning too. */
     private static final long LARGE_DATASET_BYTES = 1L << 30;
 
-    /**
-     * Each rule has a code, the queries that a server must have answered to be checked, and the check itself. With startup grace, findings
-     * are only notes while a server of the shard has just started.
-     */
     static final List<Rule> ALL = List.of(
             Rule.ofConfig("loss-now", Set.of(INFO), LossRules::lossNow),
             Rule.ofConfig("no-replica", Set.of(INFO), LossRules::noReplica).withStartupGrace(),
@@ -95,16 +91,11 @@ final class LossRules {
             }
             Message observed = Message.of("doctor.no-replica", primary.where());
             Message impact = Message.of("doctor.no-replica.risk");
+            NodeAddress address = primary.address();
+            RedisCli cli = facts.cli();
             String line = facts.isCluster()
-                    ? facts.cli()
-                            .cluster("add-node NEW_HOST:6379 "
-                                    + RedisCli.quoted(primary.address().toString()) + " --cluster-slave")
-                    : facts.cli()
-                            .at(
-                                    new NodeAddress("NEW_HOST", 6379),
-                                    "REPLICAOF "
-                                            + RedisCli.quoted(primary.address().host()) + " "
-                                            + primary.address().port());
+                    ? cli.cluster("add-node NEW_HOST:6379 " + RedisCli.quoted(address.toString()) + " --cluster-slave")
+                    : cli.at(new NodeAddress("NEW_HOST", 6379), PromotionCommands.replicaOfCommand(address));
             FixText fix = FixText.of(Message.of("doctor.no-replica.fix"))
                     .add(PromotionCommands.translationWarning(facts))
                     .addOptIn(Message.of("doctor.no-replica.attach"), line);
@@ -118,7 +109,7 @@ final class LossRules {
 
     private static void replicaBehind(ShardServers shard, Server replica, Reporter reporter) {
         ReplicationInfo info = replica.node().info();
-        if (!replica.node().reachable() || info == null || info.role() == Role.PRIMARY || info.linkUp()) {
+        if (!replica.isReachable() || info == null || info.role() == Role.PRIMARY || info.linkUp()) {
             return;
         }
         if (info.syncInProgress()) {
@@ -235,7 +226,7 @@ final class LossRules {
     /** A backlog counts towards maxmemory, so a larger one alone could make the server evict keys or refuse writes. */
     private static FixText largerBacklogFix(Server primary, long currentBytes, long wantedBytes) {
         FixText larger = primary.configSetFix("repl-backlog-size", Server.megabytes(wantedBytes));
-        long limit = RecommendedSettings.maxMemoryBytes(primary);
+        long limit = primary.maxMemoryBytes();
         Message caveat = limit == Long.MAX_VALUE
                 ? Message.of("doctor.backlog-small.memory", Server.formatBytes(wantedBytes))
                 : Message.of("doctor.backlog-small.maxmemory", Server.formatBytes(wantedBytes - currentBytes));
@@ -252,24 +243,24 @@ final class LossRules {
             if (bytes > 0 && primary.info().version().atLeast(7, 0)) {
                 bytes = Math.max(bytes, primary.settings().number("repl-backlog-size", 0));
             }
-            if (bytes > 0 && bytes / ABSENCE_SECONDS < primary.writeBytesPerSecond()) {
-                long wantedBytes = 4 * ABSENCE_SECONDS * primary.writeBytesPerSecond();
+            long writeRate = primary.writeBytesPerSecond();
+            if (bytes > 0 && bytes / ABSENCE_SECONDS < writeRate) {
+                long wantedBytes = 4 * ABSENCE_SECONDS * writeRate;
+                String wanted = Server.megabytes(wantedBytes);
                 reporter.warn(
                         primary.where(),
                         Message.of(
                                 "doctor.replica-buffer-small",
                                 primary.where(),
                                 Server.formatBytes(bytes),
-                                Server.formatBytes(primary.writeBytesPerSecond())),
-                        Message.of(
-                                "doctor.replica-buffer-small.risk", bytes / Math.max(1, primary.writeBytesPerSecond())),
-                        FixText.of(Message.of("doctor.replica-buffer-small.fix", Server.megabytes(wantedBytes)))
+                                Server.formatBytes(writeRate)),
+                        Message.of("doctor.replica-buffer-small.risk", bytes / Math.max(1, writeRate)),
+                        FixText.of(Message.of("doctor.replica-buffer-small.fix", wanted))
                                 .addOptIn(
                                         Message.of(
                                                 "doctor.replica-buffer-small.memory", Server.formatBytes(wantedBytes)),
                                         primary.configSetFix(
-                                                "client-output-buffer-limit",
-                                                "replica " + Server.megabytes(wantedBytes) + " 0 0")));
+                                                "client-output-buffer-limit", "replica " + wanted + " 0 0")));
             }
         });
     }

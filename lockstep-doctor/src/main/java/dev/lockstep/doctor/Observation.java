@@ -169,7 +169,7 @@ public final class Observation implements AutoCloseable {
         ObservedFacts facts = collectFacts(Rule.stateRules());
         boolean wasAbandoned = facts.shards().stream()
                 .flatMap(ShardServers::all)
-                .anyMatch(server -> (server.node().reachable() || server.node().cause() == ProblemCause.SLOW_REPLY)
+                .anyMatch(server -> (server.isReachable() || server.node().cause() == ProblemCause.SLOW_REPLY)
                         && server.queryStatus().errors().containsValue(FactCollector.NOT_REACHED));
         return wasAbandoned ? awaitConfirmedOutage().orElseGet(() -> collectFactsThoroughly(Rule.stateRules())) : facts;
     }

@@ -2,7 +2,9 @@ package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.internal.CertificateValidity;
 import dev.lockstep.topology.internal.Electorate;
@@ -47,8 +49,30 @@ record ObservedFacts(
         return shards.stream().flatMap(ShardServers::all);
     }
 
+    /** The servers that report the role of a primary. */
     Stream<Server> primaries() {
         return servers().filter(Server::isPrimary);
+    }
+
+    /** The primary of each shard according to the topology, even if it is down. */
+    List<Server> shardPrimaries() {
+        return shards.stream()
+                .flatMap(shard -> Stream.ofNullable(shard.primary()))
+                .toList();
+    }
+
+    /** In a cluster, only the primaries of these shards vote. */
+    List<ShardServers> shardsWithSlots() {
+        return shards.stream().filter(shard -> !shard.shard().slots().isEmpty()).toList();
+    }
+
+    /** All data nodes, including those that {@link #onlyServersAnswering} has left out. */
+    Stream<Node> nodes() {
+        return topology.shards().stream().flatMap(Shard::nodes);
+    }
+
+    Stream<Sentinel> reachableSentinels() {
+        return sentinels.stream().filter(sentinel -> sentinel.view().reachable());
     }
 
     /** The recommended settings of this server's shard. */
@@ -73,7 +97,7 @@ record ObservedFacts(
     Stream<QueryStatus> queryStatusesOfRunning() {
         return Stream.concat(
                 servers()
-                        .filter(server -> server.node().reachable()
+                        .filter(server -> server.isReachable()
                                 || !server.queryStatus().hasAllFailed())
                         .map(Server::queryStatus),
                 sentinels.stream()

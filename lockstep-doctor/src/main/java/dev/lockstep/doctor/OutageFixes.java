@@ -13,10 +13,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Builds the fixes that a health check suggests for a server that is not serving, as text with shell commands. It runs nothing. Risky
- * ("opt-in") commands are printed commented out, after a caveat.
- */
+/** Builds the fixes that a health check suggests for a server that is not serving. */
 final class OutageFixes {
 
     private static final Set<String> FAILOVER_SETTING_CODES = Set.of(
@@ -38,8 +35,7 @@ final class OutageFixes {
             default -> null;
         };
         if (kill != null) {
-            return Optional.of(new FixText()
-                    .add(Message.of("doctor.busy.fix", kill))
+            return Optional.of(FixText.of(Message.of("doctor.busy.fix", kill))
                     .addCommands(server.cliCommand(kill))
                     .addOptIn(Message.of("doctor.busy.shutdown"), server.cliCommand("SHUTDOWN NOSAVE")));
         }
@@ -49,8 +45,7 @@ final class OutageFixes {
     }
 
     static FixText forMaxClients(Server server) {
-        return new FixText()
-                .add(Message.of(
+        return FixText.of(Message.of(
                         "doctor.no-free-connection.fix", server.address().port()))
                 .addOptIn(
                         Message.of("doctor.no-free-connection.double"),
@@ -93,9 +88,8 @@ final class OutageFixes {
     static Finding guardFailoverSettings(ObservedFacts facts, Finding finding) {
         if (!FAILOVER_SETTING_CODES.contains(finding.code())
                 || (facts.shards().stream().allMatch(ShardServers::hasReachablePrimary)
-                        && facts.sentinels().stream()
-                                .noneMatch(sentinel -> sentinel.view().reachable()
-                                        && sentinel.view().flags().contains("_down")))) {
+                        && facts.reachableSentinels()
+                                .noneMatch(sentinel -> sentinel.view().flags().contains("_down")))) {
             return finding;
         }
         List<Message> lines = finding.text().fix().split(Separator.LINE).toList();
@@ -110,7 +104,7 @@ final class OutageFixes {
         Server primary = shard.primary();
         // keys() is -1 while a replica is loading, or if its INFO is missing.
         List<Server> replicas = shard.replicas().stream()
-                .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
+                .filter(replica -> replica.isReachable() && replica.keys() >= 0)
                 .toList();
         // A server that rejects this user's login, or its address, may well serve others.
         boolean mayBeDead = primary == null
@@ -166,10 +160,9 @@ final class OutageFixes {
         }
         // A manual promotion needs commands that tell the sentinels about the new primary (announceToSentinels). If
         // there are no such commands, as with only one reachable sentinel, suggest SENTINEL FAILOVER instead.
-        Optional<Sentinel> failoverSentinel = facts.sentinels().stream()
-                .filter(sentinel -> sentinel.view().reachable()
-                        && PromotionCommands.announceToSentinels(facts, best.address())
-                                .isEmpty())
+        Optional<Sentinel> failoverSentinel = facts.reachableSentinels()
+                .filter(_ -> PromotionCommands.announceToSentinels(facts, best.address())
+                        .isEmpty())
                 .findFirst();
         FixText fix = new FixText();
         if (failoverSentinel.isPresent()) {
@@ -210,13 +203,9 @@ final class OutageFixes {
 
     private static FixText promoteCommands(ObservedFacts facts, Server best, List<Server> replicas) {
         if (facts.isCluster()) {
-            List<ShardServers> voters = facts.shards().stream()
-                    .filter(shard -> !shard.shard().slots().isEmpty())
-                    .toList();
-            long answering = voters.stream()
-                    .map(ShardServers::primary)
-                    .filter(primary -> primary != null && primary.node().reachable())
-                    .count();
+            List<ShardServers> voters = facts.shardsWithSlots();
+            long answering =
+                    voters.stream().filter(ShardServers::hasReachablePrimary).count();
             // FORCE needs the votes of a majority of the primaries; TAKEOVER does not.
             return FixText.ofCommands(
                     best.cliCommand("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER")));

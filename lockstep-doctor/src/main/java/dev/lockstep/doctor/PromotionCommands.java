@@ -21,9 +21,11 @@ final class PromotionCommands {
 
     /** The command that makes a server a replica, which replaces its data. */
     static FixText replicaOf(Server follower, NodeAddress primary) {
-        return follower.withPersistStep(
-                follower.cliCommand("REPLICAOF " + RedisCli.quoted(primary.host()) + " " + primary.port()),
-                PersistSteps.ROLE);
+        return follower.withPersistStep(follower.cliCommand(replicaOfCommand(primary)), PersistSteps.ROLE);
+    }
+
+    static String replicaOfCommand(NodeAddress primary) {
+        return "REPLICAOF " + RedisCli.quoted(primary.host()) + " " + primary.port();
     }
 
     /**

@@ -16,7 +16,7 @@ record RecommendedSettings(ShardServers shard) {
     static final Message MIN_REPLICAS_CAVEAT = Message.of("doctor.setting.min-replicas");
 
     /**
-     * The settings whose commands are opt-in (printed commented out), each with its caveat. This includes appendonly: unless the change is
+     * The settings whose commands are opt-in, each with its caveat. This includes appendonly: unless the change is
      * also persisted, it would end the finding but not the danger.
      */
     private static final Map<String, Message> CAVEAT_BY_SETTING = Map.of(
@@ -60,7 +60,7 @@ record RecommendedSettings(ShardServers shard) {
     /** The CONFIG SET commands for the servers that differ from the recommended value; empty if none does. */
     FixText fixFor(String name) {
         FixText lines = commands(
-                shard.all().filter(server -> server.settings().values().containsKey(name)),
+                shard.all().filter(server -> server.settings().has(name)),
                 name,
                 server -> valueFor(name, server));
         Message caveat = CAVEAT_BY_SETTING.get(name);
@@ -84,15 +84,7 @@ record RecommendedSettings(ShardServers shard) {
         WriteCheck check = primary == null ? null : new WriteCheck(primary, this);
         return check != null && check.isNearlyFull()
                 ? 2 * Math.max(check.maxMemoryBytes(), check.usedBytes())
-                : shard.all()
-                        .findFirst()
-                        .map(RecommendedSettings::maxMemoryBytes)
-                        .orElse(Long.MAX_VALUE);
-    }
-
-    static long maxMemoryBytes(Server server) {
-        long bytes = server.settings().number("maxmemory", server.info().number("maxmemory", 0));
-        return bytes == 0 ? Long.MAX_VALUE : bytes;
+                : shard.all().findFirst().map(Server::maxMemoryBytes).orElse(Long.MAX_VALUE);
     }
 
     /** An opt-in fix, since a machine may lack the memory for a higher limit, and the data may not fit into a lower one. */
@@ -104,9 +96,9 @@ record RecommendedSettings(ShardServers shard) {
                         ? Message.of("doctor.setting.maxmemory.unlimited")
                         : Message.of("doctor.setting.maxmemory", Server.formatBytes(wantedBytes)),
                 shard.all()
-                        .filter(server -> server.info().values().containsKey("maxmemory")
-                                || server.settings().values().containsKey("maxmemory"))
-                        .filter(server -> maxMemoryBytes(server) != wantedBytes)
+                        .filter(server -> server.info().has("maxmemory")
+                                || server.settings().has("maxmemory"))
+                        .filter(server -> server.maxMemoryBytes() != wantedBytes)
                         .map(server -> server.configSetFix("maxmemory", unlimited ? "0" : Long.toString(wantedBytes)))
                         .collect(FixText.joining()));
     }

@@ -7,18 +7,17 @@ import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Message.Separator;
 import dev.lockstep.topology.internal.ServerVersion;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Health check rules on known bugs in the servers' versions, and on their compatibility. */
 final class ReleaseRules {
 
-    /** Each rule has a code, the queries that a server must have answered to be checked, and the check itself. */
     static final List<Rule> ALL = List.of(
             Rule.ofConfig("releases-differ", Set.of(INFO), ReleaseRules::releasesDiffer),
             Rule.ofConfig("known-bug", Set.of(INFO, SETTINGS), ReleaseRules::knownBugs));
@@ -73,50 +72,37 @@ final class ReleaseRules {
 
     /** Reports one finding per affected version, with all of its bugs and the servers that run it. */
     private static void knownBugs(ObservedFacts facts, Reporter reporter) {
-        Map<ServerVersion, Set<Location>> locations = new LinkedHashMap<>();
-        Map<ServerVersion, Set<KnownBug>> bugs = new LinkedHashMap<>();
-        for (KnownBug bug : KnownBug.ALL) {
-            candidates(bug, facts)
-                    .filter(each -> bug.isPresentIn(each.release()))
-                    .forEach(each -> {
-                        locations
-                                .computeIfAbsent(each.release(), _ -> new LinkedHashSet<>())
-                                .add(each.where());
-                        bugs.computeIfAbsent(each.release(), _ -> new LinkedHashSet<>())
-                                .add(bug);
-                    });
-        }
-        locations.forEach((release, where) -> {
-            Set<KnownBug> releaseBugs = bugs.getOrDefault(release, Set.of());
-            ServerVersion fixedIn = releaseBugs.stream()
-                    .map(KnownBug::fixedIn)
-                    .max(Comparator.comparingInt(ServerVersion::patch))
-                    .orElse(release);
-            reporter.add(
-                    releaseBugs.stream()
-                            .map(KnownBug::severity)
-                            .max(Comparator.naturalOrder())
-                            .orElse(Severity.NOTE),
-                    where.size() == 1 ? where.iterator().next() : Location.DEPLOYMENT,
-                    Message.of(
-                            "doctor.known-bug",
-                            name(release),
-                            where.stream().map(Location::label).collect(Message.joining(Separator.COMMA))),
-                    releaseBugs.stream().map(KnownBug::description).collect(Message.joining(Separator.PERIOD)),
-                    FixText.of(Message.of("doctor.known-bug.fix", name(fixedIn))));
-        });
+        KnownBug.ALL.stream()
+                .flatMap(bug -> candidates(bug, facts))
+                .filter(each -> each.bug().isPresentIn(each.release()))
+                .collect(Collectors.groupingBy(Exposure::release, LinkedHashMap::new, Collectors.toList()))
+                .forEach((release, exposures) -> reportBugs(release, exposures, reporter));
     }
 
-    private record ServerRelease(Location where, ServerVersion release) {}
+    private static void reportBugs(ServerVersion release, List<Exposure> exposures, Reporter reporter) {
+        List<Location> where =
+                exposures.stream().map(Exposure::where).distinct().toList();
+        List<KnownBug> bugs = exposures.stream().map(Exposure::bug).distinct().toList();
+        KnownBug worst = Collections.max(bugs, Comparator.comparing(KnownBug::severity));
+        KnownBug lastFixed = Collections.max(
+                bugs, Comparator.comparingInt(bug -> bug.fixedIn().patch()));
+        Message servers = where.stream().map(Location::label).collect(Message.joining(Separator.COMMA));
+        reporter.add(
+                worst.severity(),
+                where.size() == 1 ? where.getFirst() : Location.DEPLOYMENT,
+                Message.of("doctor.known-bug", name(release), servers),
+                bugs.stream().map(KnownBug::description).collect(Message.joining(Separator.PERIOD)),
+                FixText.of(Message.of("doctor.known-bug.fix", name(lastFixed.fixedIn()))));
+    }
+
+    private record Exposure(KnownBug bug, Location where, ServerVersion release) {}
 
     /** The servers to which the bug would apply if they ran an affected version. */
-    private static Stream<ServerRelease> candidates(KnownBug bug, ObservedFacts facts) {
-        return bug.affectsSentinels()
-                ? facts.sentinels().stream()
-                        .map(sentinel -> new ServerRelease(
-                                sentinel.where(), sentinel.info().version()))
-                : facts.servers()
-                        .filter(bug.affects())
-                        .map(server -> new ServerRelease(server.where(), release(server)));
+    private static Stream<Exposure> candidates(KnownBug bug, ObservedFacts facts) {
+        if (bug.affectsSentinels()) {
+            return facts.sentinels().stream()
+                    .map(each -> new Exposure(bug, each.where(), each.info().version()));
+        }
+        return facts.servers().filter(bug.affects()).map(each -> new Exposure(bug, each.where(), release(each)));
     }
 }

@@ -110,8 +110,6 @@ record Rule(
         if (toleratedAtStartup) {
             findings.replaceAll(finding -> isShardStarting(finding, facts) ? finding.asNote() : finding);
         }
-        // On a managed service, drop the findings that concern the provider, and suggest fixes that a customer can
-        // apply.
         return ManagedService.isDetected(facts) ? ManagedService.adaptFindings(findings) : findings;
     }
 

@@ -39,10 +39,10 @@ final class SentinelForecast {
     static boolean isFinishing(Sentinel sentinel, ShardServers shard) {
         Server primary = shard.primary();
         return primary != null
-                && primary.node().reachable()
+                && primary.isReachable()
                 && sentinel.view().reachable()
                 && sentinel.view().flags().contains("failover_in_progress")
-                && sentinel.masterFields().values().containsKey("runid")
+                && sentinel.masterFields().has("runid")
                 && !flagsAsDown(sentinel, primary);
     }
 
@@ -55,7 +55,7 @@ final class SentinelForecast {
 
     static Optional<FailoverForecast> of(ObservedFacts facts, ShardServers shard) {
         List<Sentinel> sentinels = facts.sentinels().stream()
-                .filter(sentinel -> sentinel.masterFields().values().containsKey(Sentinel.DOWN_AFTER))
+                .filter(sentinel -> sentinel.masterFields().has(Sentinel.DOWN_AFTER))
                 .toList();
         if (sentinels.isEmpty()) {
             return hasLostAllSentinels(facts) ? Optional.of(NO_SENTINEL) : Optional.empty();

@@ -9,7 +9,6 @@ import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.internal.Electorate;
 import dev.lockstep.topology.internal.RedisCli;
 import dev.lockstep.topology.internal.ShellText;
@@ -21,10 +20,7 @@ import java.util.stream.Collectors;
 import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
-/**
- * Health check rules on whether the sentinels agree, and can authorize a failover. A sentinel's {@code view()} is its last polled state,
- * and {@code masterFields()} its reply to {@code SENTINEL MASTER}.
- */
+/** Health check rules on whether the sentinels agree, and can authorize a failover. */
 final class SentinelRules {
 
     private static final int MIN_SENTINELS = 3;
@@ -34,7 +30,6 @@ final class SentinelRules {
     private static final long RECOMMENDED_DOWN_AFTER_MILLIS = 5_000;
     private static final long MAX_DOWN_AFTER_MILLIS = 60_000;
 
-    /** Each rule has a code, the queries that a sentinel must have answered to be checked, and the check itself. */
     static final List<Rule> ALL = List.of(
             Rule.ofState("no-quorum", Set.of(SENTINEL_CKQUORUM), SentinelRules::noQuorum),
             Rule.ofState("sentinel-down", Set.of(), SentinelRules::down),
@@ -51,12 +46,7 @@ final class SentinelRules {
 
     private SentinelRules() {}
 
-    /**
-     * The fix for missing sentinels, which still count towards the majority that a failover needs.
-     *
-     * <p>{@code Electorate} has the numbers: {@code known} is the group size that the sentinels report, {@code silent} the unreachable
-     * sentinels, and {@code replaced} the old IDs of sentinels that restarted under a new ID.
-     */
+    /** The fix for missing sentinels, which still count towards the majority that a failover needs. */
     private static FixText missingSentinelsFix(ObservedFacts facts) {
         Electorate electorate = facts.electorate();
         String resetCommands = resetCommands(facts);
@@ -76,9 +66,8 @@ final class SentinelRules {
             return fix.add(Message.of("doctor.sentinels.no-reset"));
         }
         // A reset is safe only if every server is reachable; otherwise its commands are commented out.
-        if (electorate.replaced() > 0
-                && electorate.silent() == 0
-                && facts.topology().shards().stream().flatMap(Shard::nodes).allMatch(Node::reachable)) {
+        boolean allReachable = electorate.silent() == 0 && facts.nodes().allMatch(Node::reachable);
+        if (electorate.replaced() > 0 && allReachable) {
             fix.add(electorate.cure()).addCommands(resetCommands);
         } else if (electorate.replaced() > 0) {
             fix.add(electorate.cure()).addOptIn(Message.of("doctor.sentinels.reset-anyway"), resetCommands);
@@ -107,10 +96,8 @@ final class SentinelRules {
 
     /** The SENTINEL RESET commands for the reachable sentinels; empty while the primary is unreachable. */
     private static String resetCommands(ObservedFacts facts) {
-        List<NodeAddress> answering = facts.sentinels().stream()
-                .filter(sentinel -> sentinel.view().reachable())
-                .map(Sentinel::address)
-                .toList();
+        List<NodeAddress> answering =
+                facts.reachableSentinels().map(Sentinel::address).toList();
         String group = String.valueOf(facts.deployment().primaryName());
         return facts.topology().shards().stream()
                 .flatMap(shard -> Stream.ofNullable(shard.primary()))
@@ -156,9 +143,8 @@ final class SentinelRules {
     private static void namesOtherPrimary(ObservedFacts facts, Reporter reporter) {
         for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
-            facts.sentinels().stream()
+            facts.reachableSentinels()
                     .filter(sentinel -> primary != null
-                            && sentinel.view().reachable()
                             && sentinel.namedPrimary() != null
                             && !sentinel.namedPrimary().equals(primary.address()))
                     .forEach(sentinel -> reporter.warn(
@@ -174,9 +160,8 @@ final class SentinelRules {
 
     /** Only s_down and o_down count. A brief "disconnected" is normal after every failover. */
     private static void flagsPrimaryDown(ObservedFacts facts, Reporter reporter) {
-        facts.sentinels().stream()
-                .filter(sentinel ->
-                        sentinel.view().reachable() && sentinel.view().flags().contains("_down"))
+        facts.reachableSentinels()
+                .filter(sentinel -> sentinel.view().flags().contains("_down"))
                 .filter(sentinel ->
                         facts.shards().stream().noneMatch(shard -> SentinelForecast.isFinishing(sentinel, shard)))
                 .forEach(sentinel -> reporter.add(
@@ -195,11 +180,9 @@ final class SentinelRules {
     /** Whether a quorum has long flagged a primary that this process reaches. Clients then find no primary, and no failover succeeds. */
     private static boolean rejectsRunningPrimary(ObservedFacts facts, Sentinel sentinel) {
         return sentinel.masterFields().number("o-down-time", 0) > FailoverForecast.OVERDUE_MILLIS
-                && facts.shards().stream()
-                        .map(ShardServers::primary)
-                        .anyMatch(primary -> primary != null
-                                && primary.node().reachable()
-                                && primary.address().equals(sentinel.namedPrimary()));
+                && facts.shardPrimaries().stream()
+                        .anyMatch(primary ->
+                                primary.isReachable() && primary.address().equals(sentinel.namedPrimary()));
     }
 
     /** Finds the old ids of sentinels that restarted with a new id. An old id cannot be brought back. */
@@ -237,8 +220,7 @@ final class SentinelRules {
      * Always adds a note with a manual test: a sentinel reports an unwritable file only when it writes, and health checks are read-only.
      */
     private static void configFileWritable(ObservedFacts facts, Reporter reporter) {
-        String lines = facts.sentinels().stream()
-                .filter(sentinel -> sentinel.view().reachable())
+        String lines = facts.reachableSentinels()
                 .map(sentinel -> facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG"))
                 .collect(Collectors.joining("\n"));
         if (!lines.isEmpty()) {
@@ -372,7 +354,7 @@ final class SentinelRules {
     private static void loopbackPrimary(ObservedFacts facts, Reporter reporter) {
         facts.sentinels().stream()
                 .filter(sentinel -> !sentinel.address().isLoopback()
-                        && sentinel.masterFields().values().containsKey("ip")
+                        && sentinel.masterFields().has("ip")
                         && new NodeAddress(sentinel.masterFields().text("ip"), 1).isLoopback())
                 .forEach(sentinel -> reporter.error(
                         sentinel.where(),

@@ -104,6 +104,16 @@ record Server(
         return node.address();
     }
 
+    boolean isReachable() {
+        return node.reachable();
+    }
+
+    /** {@code Long.MAX_VALUE} for no limit. */
+    long maxMemoryBytes() {
+        long bytes = settings.number("maxmemory", info.number("maxmemory", 0));
+        return bytes == 0 ? Long.MAX_VALUE : bytes;
+    }
+
     /** Whether it has just been started, and may need some more seconds to take its role. */
     boolean hasJustStarted() {
         return info.number("uptime_in_seconds", STARTUP_GRACE_SECONDS) < STARTUP_GRACE_SECONDS;
@@ -121,9 +131,7 @@ record Server(
     /** Whether it is reachable, but reports no replication ID, or counts replicas without listing them. */
     boolean hidesReplication() {
         return node.reachable()
-                && (node.info() == null
-                        || (info.number("connected_slaves", 0) > 0
-                                && !info.values().containsKey("slave0")));
+                && (node.info() == null || (info.number("connected_slaves", 0) > 0 && !info.has("slave0")));
     }
 
     List<ReplicationInfo.AttachedReplica> onlineReplicas() {

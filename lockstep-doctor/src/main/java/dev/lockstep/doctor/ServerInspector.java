@@ -11,7 +11,6 @@ import dev.lockstep.topology.internal.Equipment;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.RedisCli;
-import dev.lockstep.topology.internal.ServerVersion;
 import dev.lockstep.topology.internal.SlotMigration;
 import dev.lockstep.topology.internal.decide.SlotTable;
 import io.lettuce.core.api.StatefulRedisConnection;
@@ -150,7 +149,6 @@ final class ServerInspector {
                         open -> queryDataNode(where, node, new QuerySession(open, queries, unsupported)),
                         reason -> unreachable(where, node, reason))
                 .thenCompose(server -> {
-                    // mayBeFrom compares the run ID or role in the reply with the expected node's.
                     if (!node.reachable() || EndpointProbe.mayBeFrom(node, server.info())) {
                         if (unsupported.contains(Query.SETTINGS)) {
                             someNodeLacksConfig = true;
@@ -256,7 +254,7 @@ final class ServerInspector {
     /** Yields none after a failure. They make only a note, so a user without this admin command gets no unchecked rule. */
     private CompletableFuture<List<SlotMigration>> migrations(
             NodeAddress node, QuerySession session, Fields info, Fields clusterInfo) {
-        List<String> command = SlotMigration.statusCommand(ServerVersion.of(info.values()));
+        List<String> command = SlotMigration.statusCommand(info.version());
         if (command.isEmpty()
                 || !session.queries().contains(Query.CLUSTER_INFO)
                 || !info.is("role", "master")
@@ -314,17 +312,16 @@ final class ServerInspector {
         return unknownCommands;
     }
 
-    CompletableFuture<Sentinel> inspectSentinel(Location where, SentinelView view, Set<Query> queries) {
+    CompletableFuture<Sentinel> inspectSentinel(SentinelView view, Set<Query> queries) {
         return connection(view.address(), watcher::connectToSentinel)
                 .query(
-                        open -> querySentinel(
-                                where, view, new QuerySession(open, queries, ConcurrentHashMap.newKeySet())),
-                        reason -> unreachable(where, view, reason));
+                        open -> querySentinel(view, new QuerySession(open, queries, ConcurrentHashMap.newKeySet())),
+                        reason -> unreachable(view, reason));
     }
 
-    Sentinel unreachable(Location where, SentinelView view, Message reason) {
-        return new Sentinel(
-                view, namedPrimary(view), cli, QueryStatus.allFailed(where, reason), Fields.NONE, Fields.NONE, "");
+    Sentinel unreachable(SentinelView view, Message reason) {
+        QueryStatus status = QueryStatus.allFailed(Location.ofSentinel(view.address()), reason);
+        return new Sentinel(view, namedPrimary(view), cli, status, Fields.NONE, Fields.NONE, "");
     }
 
     /** The primary that the sentinel names, under the address that the topology uses for that node; null if it names none. */
@@ -332,7 +329,7 @@ final class ServerInspector {
         return view.primary() == null ? null : watcher.known(view.primary());
     }
 
-    private CompletableFuture<Sentinel> querySentinel(Location where, SentinelView view, QuerySession session) {
+    private CompletableFuture<Sentinel> querySentinel(SentinelView view, QuerySession session) {
         String group = String.valueOf(watcher.deployment().primaryName());
         CompletableFuture<String> info = session.run(Query.INFO, "", ServerInspector::info);
         CompletableFuture<Map<String, String>> master = session.run(
@@ -355,7 +352,7 @@ final class ServerInspector {
                         view,
                         namedPrimary(view),
                         cli,
-                        new QueryStatus(where, session.errors()),
+                        new QueryStatus(Location.ofSentinel(view.address()), session.errors()),
                         Fields.ofInfo(info.join()),
                         new Fields(master.join()),
                         quorumError.join()));

@@ -40,10 +40,14 @@ record ShardServers(Shard shard, @Nullable Server primary, List<Server> replicas
         return fullSyncs() > replicas.size() + 1;
     }
 
+    List<Server> reachableReplicas() {
+        return replicas.stream().filter(Server::isReachable).toList();
+    }
+
     /** The reachable replicas that a failover may promote. */
     List<Server> promotableReplicas() {
         return replicas.stream()
-                .filter(replica -> replica.node().reachable() && replica.node().promotable())
+                .filter(replica -> replica.isReachable() && replica.node().promotable())
                 .toList();
     }
 
@@ -56,7 +60,7 @@ record ShardServers(Shard shard, @Nullable Server primary, List<Server> replicas
     }
 
     boolean hasReachablePrimary() {
-        return primary != null && primary.node().reachable();
+        return primary != null && primary.isReachable();
     }
 
     String name() {

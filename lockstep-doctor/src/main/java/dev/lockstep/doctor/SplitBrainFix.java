@@ -20,8 +20,7 @@ record SplitBrainFix(ObservedFacts facts, List<Server> primaries) {
         }
         for (Server winner : primaries) {
             if (primaries.stream().allMatch(other -> other.equals(winner) || hasNothingBeyond(other, winner))) {
-                return new FixText()
-                        .add(Message.of("doctor.split-brain.winner", winner.where(), describeKeys(winner)))
+                return FixText.of(Message.of("doctor.split-brain.winner", winner.where(), describeKeys(winner)))
                         .add(PromotionCommands.translationWarning(facts))
                         .addOptIn(Message.of("doctor.split-brain.demote", winner.where()), makePrimary(winner))
                         .add(PromotionCommands.PERSIST_ROLES_ADVICE);

@@ -5,6 +5,7 @@ import static dev.lockstep.doctor.Query.SETTINGS;
 import dev.lockstep.doctor.Rule.Reporter;
 import dev.lockstep.topology.Message;
 import dev.lockstep.topology.NodeAddress;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -29,17 +30,13 @@ final class TlsRules {
                         Message.of("doctor.certificate.expired.risk"),
                         fix);
             } else if (validity.expiresSoon()) {
-                long days = validity.remaining().toDays();
+                Duration remaining = validity.remaining();
+                Message time = remaining.toDays() > 0
+                        ? Message.of("doctor.unit.days", remaining.toDays())
+                        : Message.of("doctor.unit.hours", remaining.toHours());
                 reporter.warn(
                         where,
-                        Message.of(
-                                "doctor.certificate.expires",
-                                where.label(),
-                                days > 0
-                                        ? Message.of("doctor.unit.days", days)
-                                        : Message.of(
-                                                "doctor.unit.hours",
-                                                validity.remaining().toHours())),
+                        Message.of("doctor.certificate.expires", where.label(), time),
                         Message.of("doctor.certificate.expires.risk"),
                         fix);
             }

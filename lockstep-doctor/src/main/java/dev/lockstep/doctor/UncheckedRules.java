@@ -91,15 +91,14 @@ final class UncheckedRules {
                             .findFirst()
                             .ifPresent(
                                     error -> reasonByLocation.put(status.where().name(), error.getValue())));
-            // Then the live tests ("trials"), such as test logins, that gave no result.
+            // Then the trials that gave no result.
             facts.trials().failed().stream()
                     .filter(trial -> trial.code().equals(rule.code()))
                     .forEach(trial -> reasonByLocation.putIfAbsent(trial.where(), trial.whyMessage()));
             facts.shards().forEach(shard -> addReplicaGaps(rule.code(), facts, shard, reasonByLocation));
             if (managed) {
-                facts.shards().stream()
-                        .flatMap(shard -> Stream.ofNullable(shard.primary()))
-                        .filter(primary -> primary.node().reachable())
+                facts.shardPrimaries().stream()
+                        .filter(Server::isReachable)
                         .forEach(primary -> addManagedServiceGaps(rule.code(), facts, primary, reasonByLocation));
             }
             reasonByLocation.forEach((where, reason) -> all.add(new NotChecked(rule.code(), where, reason)));
@@ -107,10 +106,7 @@ final class UncheckedRules {
         return List.copyOf(all);
     }
 
-    /**
-     * Adds the reasons why this rule cannot check the shard's replicas. A hidden replica has a cloud provider's internal address, which
-     * this process cannot reach.
-     */
+    /** Adds the reasons why this rule cannot check the shard's replicas. */
     private static void addReplicaGaps(
             String code, ObservedFacts facts, ShardServers shard, Map<String, Message> reasonByLocation) {
         Server primary = shard.primary();
@@ -160,9 +156,9 @@ final class UncheckedRules {
             reasonByLocation.putIfAbsent(where, Message.of("doctor.unchecked.behind-proxy"));
         } else if (ManagedService.PROVIDER_RULES.contains(code)) {
             reasonByLocation.putIfAbsent(where, Message.of("doctor.unchecked.managed"));
-        } else if (field != null && !primary.info().values().containsKey(field)) {
+        } else if (field != null && !primary.info().has(field)) {
             reasonByLocation.putIfAbsent(where, Message.of("doctor.unchecked.no-field", field));
-        } else if (setting != null && !primary.settings().values().containsKey(setting)) {
+        } else if (setting != null && !primary.settings().has(setting)) {
             reasonByLocation.putIfAbsent(where, Message.of("doctor.unchecked.no-setting", setting));
         }
     }

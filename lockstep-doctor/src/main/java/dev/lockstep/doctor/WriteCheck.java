@@ -11,7 +11,6 @@ import java.util.stream.Stream;
 
 /**
  * Determines from a server's INFO and settings whether it would reject writes as a primary, and suggests fixes. No write is attempted.
- * Risky ("opt-in") commands in a fix are printed commented out, after a caveat.
  *
  * @param recommended the values that all servers of the shard should have, with the commands that set them
  */
@@ -56,8 +55,7 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
             FixText lowerMinimumFix = recommended.fixFor(MIN_REPLICAS_TO_WRITE); // empty if the settings are unknown
             refusals.add(new Refusal(
                     Message.of("doctor.writes-refused.noreplicas", good, needed),
-                    new FixText()
-                            .add(Message.of("doctor.writes-refused.noreplicas.fix"))
+                    FixText.of(Message.of("doctor.writes-refused.noreplicas.fix"))
                             .add(lowerMinimumFix)
                             .addOptIn(
                                     RecommendedSettings.MIN_REPLICAS_CAVEAT,
@@ -96,8 +94,7 @@ record WriteCheck(Server server, RecommendedSettings recommended) {
         String folder = server.settings().text("dir");
         boolean aofFailed =
                 server.info().is(AOF_WRITE_STATUS, "err") || server.info().is(AOF_REWRITE_STATUS, "err");
-        return new FixText()
-                .add(Message.of(
+        return FixText.of(Message.of(
                         "doctor.save-failed.fix",
                         folder.isEmpty() ? Message.of("doctor.save-failed.directory") : ShellText.oneLine(folder)))
                 .addCommands(server.info().is(RDB_STATUS, "err") ? server.cliCommand("BGSAVE SCHEDULE") : "")

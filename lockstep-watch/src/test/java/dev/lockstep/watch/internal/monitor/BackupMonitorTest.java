@@ -25,6 +25,7 @@ class BackupMonitorTest {
         return BackupReport.of(
                 FOLDER.toString(),
                 new BackupReport.Content("redis://shop", latest, latest, 1234, 0, List.of()),
+                null,
                 Duration.ofHours(1),
                 Instant.now());
     }
