@@ -22,20 +22,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Logs in on a new connection, as the proxy must after a failover. Its open connections prove nothing, because they outlive a changed
  * password and an expired certificate.
+ *
+ * @param deployment has the login for the servers that {@code dialer} connects to
  */
-final class LoginCheck {
-    private final Deployment deployment;
-    private final ServerDialer dialer;
-    private final EventLoop loop;
-    private final boolean ofSentinels;
-
-    /** @param deployment has the login for the servers that {@code dialer} connects to */
-    LoginCheck(Deployment deployment, ServerDialer dialer, EventLoop loop, boolean ofSentinels) {
-        this.deployment = deployment;
-        this.dialer = dialer;
-        this.loop = loop;
-        this.ofSentinels = ofSentinels;
-    }
+record LoginCheck(Deployment deployment, ServerDialer dialer, EventLoop loop, boolean ofSentinels) {
 
     /** Completes on the event loop with a warning for each risk. A server that accepts the connection but does not answer shows none. */
     CompletableFuture<Map<ProxyRisk, String>> run(NodeAddress server) {
@@ -123,7 +113,7 @@ final class LoginCheck {
         Certificate[] own = tls.getLocalCertificates();
         String warning = own == null
                 ? null
-                : CertificateExpiry.warning("The client certificate (certFile in" + " the URI)", own[0]);
+                : CertificateExpiry.warning("The client certificate (certFile in the URI)", own[0]);
         try {
             return warning != null
                     ? warning

@@ -82,7 +82,7 @@ final class PrimaryRoute {
             setUnavailable(
                     isolated
                             ? "The primary " + address + " may be cut off by a network partition"
-                            : "The sentinels" + " are failing over " + address);
+                            : "The sentinels are failing over " + address);
         } else if (!primary.reachable() && (verifier == null || !verifier.isBusy())) {
             setUnavailable(
                     "The primary " + address + " failed its health check: " + primary.problem() + successorProblems());

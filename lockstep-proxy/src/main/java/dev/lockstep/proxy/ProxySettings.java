@@ -94,7 +94,7 @@ public final class ProxySettings {
 
     /** How long a new connection waits for a primary. The default of a minute covers a failover with Sentinel's defaults. */
     public ProxySettings maxWait(Duration time) {
-        if (time.isNegative() || time.isZero()) {
+        if (!time.isPositive()) {
             throw new IllegalArgumentException("--max-wait must be positive, for example 30s");
         }
         maxWait = time;

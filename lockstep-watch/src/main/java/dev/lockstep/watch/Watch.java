@@ -118,7 +118,6 @@ public final class Watch implements AutoCloseable {
                     addDeployment(name, deployment, stored.getOrDefault(name, Stored.EMPTY), settings.replicaLag));
             stored.forEach((name, each) -> alarmedByName.put(name, each.alarmedIssues()));
             settings.copies.forEach((name, urls) -> {
-                // present() holds the findings that were active when the state was saved.
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
                 copies.add(new CopyMonitor(name, urls, settings.access.policy::token, settings.copyLag, issues));
             });
@@ -203,9 +202,10 @@ public final class Watch implements AutoCloseable {
                 .keySet()
                 .forEach(each -> each.update(each.observation.watcher().seen(), nowMillis));
         int serverCount = serverCount();
-        sampleInterval = Duration.ofMillis(Math.min(
-                MAX_SAMPLE_INTERVAL_MILLIS,
-                Math.max(DeploymentMonitor.INTERVAL.toMillis(), serverCount * SAMPLE_MILLIS_PER_SERVER)));
+        sampleInterval = Duration.ofMillis(Math.clamp(
+                serverCount * SAMPLE_MILLIS_PER_SERVER,
+                DeploymentMonitor.INTERVAL.toMillis(),
+                MAX_SAMPLE_INTERVAL_MILLIS));
         deployments.values().forEach(doctor -> doctor.poll(serverCount, nowMillis));
         copies.forEach(copy -> copy.poll(ioExecutor, clock));
         backups.forEach(backup -> backup.poll(ioExecutor, nowMillis));

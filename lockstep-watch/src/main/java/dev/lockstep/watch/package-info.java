@@ -8,6 +8,7 @@
  *
  * <ul>
  *   <li>A <em>finding</em> is a detected problem. With the time since which it has been active, it is an <em>issue</em>.
+ *   <li>A copy may be split into several processes, its <em>members</em>, which are named "index/count", such as 0/3.
  * </ul>
  *
  * <p>This module serves the {@code lockstep} command, and has no Java API. Any release may change its types.

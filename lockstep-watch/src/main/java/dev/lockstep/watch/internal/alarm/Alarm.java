@@ -42,14 +42,6 @@ public record Alarm(
      * Returns a firing alarm for each new finding, and a resolved alarm for each finding that has ended. A finding's identity is its code,
      * severity and location, so a warning that becomes an error fires again; the warning is not reported as resolved. An outage also
      * fires again when its expected failover turns out to be blocked.
-     */
-    static List<Alarm> forChanges(
-            String name, List<Issue> before, List<Issue> after, Severity minSeverity, long nowMillis) {
-        return forChanges(name, before, after, List.of(), minSeverity, nowMillis);
-    }
-
-    /**
-     * As above, with silenced findings.
      *
      * @param accepted findings that are still active, but missing from {@code after} because the user has silenced them
      */
@@ -104,7 +96,10 @@ public record Alarm(
 
         static Forecast of(Issue issue) {
             Finding finding = issue.finding();
-            return finding.failoverBlocked() ? BLOCKED : finding.failoverExpected() ? EXPECTED : NONE;
+            if (finding.failoverBlocked()) {
+                return BLOCKED;
+            }
+            return finding.failoverExpected() ? EXPECTED : NONE;
         }
     }
 

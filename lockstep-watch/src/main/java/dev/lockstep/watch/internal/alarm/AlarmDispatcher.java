@@ -142,7 +142,6 @@ public final class AlarmDispatcher implements AutoCloseable {
                 accepted, current.stream().filter(issue -> !raisesAlarms(issue)).toList());
         activeByName.put(name, alarming);
         FailoverAlarmGrouper grouper = grouperOf(name);
-        // The token changes whenever the grouper has new state to save.
         Object tokenBefore = grouper.changeToken();
         FailoverAlarmGrouper.Result grouped = grouper.update(alarming, silenced, nowMillis);
         boolean changed = !tokenBefore.equals(grouper.changeToken());

@@ -88,25 +88,12 @@ enum AlarmFormat {
         return switch (this) {
             case JSON -> new Request(uri, alarms.getFirst());
             case SLACK ->
-                new Request(
-                        uri,
-                        Map.of(
-                                "text",
-                                chatFormatter().format(alarms, nowMillis),
-                                "mrkdwn",
-                                false,
-                                "unfurl_links",
-                                false));
+                new Request(uri, Map.of("text", chatText(alarms, nowMillis), "mrkdwn", false, "unfurl_links", false));
             case DINGTALK, WECOM ->
                 new Request(
                         secret == null ? uri : signedForDingTalk(uri, secret, nowMillis),
-                        Map.of(
-                                "msgtype",
-                                "text",
-                                "text",
-                                Map.of("content", chatFormatter().format(alarms, nowMillis))));
-            case FEISHU ->
-                new Request(uri, forFeishu(chatFormatter().format(alarms, nowMillis), secret, nowMillis / 1_000));
+                        Map.of("msgtype", "text", "text", Map.of("content", chatText(alarms, nowMillis))));
+            case FEISHU -> new Request(uri, forFeishu(chatText(alarms, nowMillis), secret, nowMillis / 1_000));
             case PAGERDUTY -> new Request(uri, forPagerDuty(alarms.getFirst(), Objects.requireNonNull(secret), false));
             case ALERTMANAGER ->
                 new Request(
@@ -115,6 +102,10 @@ enum AlarmFormat {
                                 .map(alarm -> forAlertmanager(alarm, Instant.ofEpochMilli(nowMillis)))
                                 .toList());
         };
+    }
+
+    private String chatText(List<Alarm> alarms, long nowMillis) {
+        return chatFormatter().format(alarms, nowMillis);
     }
 
     private static URI signedForDingTalk(URI uri, String secret, long nowMillis) {
@@ -126,9 +117,8 @@ enum AlarmFormat {
         Map<String, Object> body = new LinkedHashMap<>(Map.of("msg_type", "text", "content", Map.of("text", text)));
         if (secret != null) {
             body.put("timestamp", String.valueOf(epochSeconds));
-            body.put(
-                    "sign",
-                    hmac(epochSeconds + "\n" + secret, "")); // Feishu signs an empty text, with the time in the key
+            // Feishu signs an empty text, with the time in the key.
+            body.put("sign", hmac(epochSeconds + "\n" + secret, ""));
         }
         return body;
     }

@@ -159,7 +159,7 @@ public final class Outbox {
     /** Records these findings as known to the receiver, without queueing alarms. */
     void markAlreadySent(String monitoredName, List<Issue> issues, long nowMillis) {
         findingsByName.put(monitoredName, issues);
-        Alarm.forChanges(monitoredName, List.of(), issues, Severity.NOTE, nowMillis)
+        Alarm.forChanges(monitoredName, List.of(), issues, List.of(), Severity.NOTE, nowMillis)
                 .forEach(alarm -> firingByKey.put(alarm.dedupKey(), alarm));
     }
 

@@ -23,6 +23,7 @@ import java.util.TreeMap;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
@@ -87,12 +88,7 @@ public final class WebhookReceiver implements AlarmReceiver {
                         formatAndAddress.length == 2 && each.optionName().equalsIgnoreCase(formatAndAddress[0]))
                 .findFirst()
                 .orElseThrow(() -> new IllegalArgumentException(
-                        "Invalid value for --alarm: expected FORM=URL, where FORM is one of "
-                                + String.join(
-                                        ", ",
-                                        Arrays.stream(AlarmFormat.values())
-                                                .map(AlarmFormat::optionName)
-                                                .toList())));
+                        "Invalid value for --alarm: expected FORM=URL, where FORM is one of " + formatNames()));
         String option = "--alarm " + format.optionName();
         boolean takesSecret = List.of(AlarmFormat.DINGTALK, AlarmFormat.FEISHU, AlarmFormat.PAGERDUTY)
                 .contains(format);
@@ -118,6 +114,10 @@ public final class WebhookReceiver implements AlarmReceiver {
                 ? secretSource(option + ":", formatAndAddress[1], environment)
                 : () -> formatAndAddress[1];
         return new WebhookReceiver(format, url, secret, headers, environment);
+    }
+
+    private static String formatNames() {
+        return Arrays.stream(AlarmFormat.values()).map(AlarmFormat::optionName).collect(Collectors.joining(", "));
     }
 
     private static Supplier<String> secretSource(String option, String text, Map<String, String> environment) {
@@ -196,13 +196,10 @@ public final class WebhookReceiver implements AlarmReceiver {
         // Resolve the incident that a test alarm has opened.
         if (format == AlarmFormat.PAGERDUTY
                 && alarms.getFirst().finding().code().equals(Alarm.TEST)) {
+            Object resolution = AlarmFormat.forPagerDuty(
+                    alarms.getFirst(), Objects.requireNonNull(target.secret), /* forceResolve= */ true);
             try {
-                post(
-                        target,
-                        new AlarmFormat.Request(
-                                target.uri,
-                                AlarmFormat.forPagerDuty(
-                                        alarms.getFirst(), Objects.requireNonNull(target.secret), true)));
+                post(target, new AlarmFormat.Request(target.uri, resolution));
             } catch (DeliveryException e) {
                 throw DeliveryException.refused(Message.of("watch.delivery.test-unresolved", e.localizableMessage()));
             }

@@ -181,8 +181,6 @@ public final class History {
         events.add(event);
         unreportedEvents.add(event);
         events.sort(Comparator.comparing(Event::at));
-        // former() is the previous primary, and is set only if the primary has changed. A "full copy" is a replica's
-        // full sync.
         failovers += event.former() != null ? 1 : 0;
         fullCopies += event.kind().equals(Event.FULL_COPY) ? 1 : 0;
         dataLosses += event.kind().equals(Loss.CODE) ? 1 : 0;
@@ -218,13 +216,10 @@ public final class History {
 
     /** Newest first. */
     public synchronized List<Event> events(int limit, long sinceMillis) {
-        List<Event> newest = new ArrayList<>();
-        for (int i = events.size() - 1; i >= 0 && newest.size() < limit; i--) {
-            if (events.get(i).at().toEpochMilli() >= sinceMillis) {
-                newest.add(events.get(i));
-            }
-        }
-        return newest;
+        return events.reversed().stream()
+                .filter(event -> event.at().toEpochMilli() >= sinceMillis)
+                .limit(limit)
+                .toList();
     }
 
     public synchronized Saved saved(long nowMillis) {

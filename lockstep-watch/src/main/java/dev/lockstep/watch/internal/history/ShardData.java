@@ -53,9 +53,7 @@ final class ShardData {
      */
     private record FormerPrimary(DataSample sample, ShardLossDetector detector, DataSample successor) {}
 
-    /** One time series for each time range of the web page's charts. */
     private final Map<Range, Series> series = new EnumMap<>(Range.class);
-    /** Compares each sample with the previous one, and reports data lost in a flush, restart or failover. */
     private ShardLossDetector detector;
 
     private @Nullable FormerPrimary former;

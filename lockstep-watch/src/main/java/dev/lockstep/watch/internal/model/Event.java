@@ -49,18 +49,6 @@ public record Event(
         Json.requireFields(at, kind, shard, server);
     }
 
-    public Event(
-            Instant at,
-            String kind,
-            String shard,
-            String server,
-            @Nullable String former,
-            @Nullable Long outageMillis,
-            @Nullable Instant keptUntil,
-            @Nullable Long lostBytes) {
-        this(at, kind, shard, server, former, outageMillis, keptUntil, lostBytes, null, null, null, null);
-    }
-
     public static Event of(long atMillis, Loss loss) {
         return new Event(
                 Instant.ofEpochMilli(atMillis),
@@ -78,7 +66,21 @@ public record Event(
     }
 
     public static Event of(long atMillis, String kind, String shard, String server) {
-        return new Event(Instant.ofEpochMilli(atMillis), kind, shard, server, null, null, null, null);
+        Instant at = Instant.ofEpochMilli(atMillis);
+        return new Event(at, kind, shard, server, null, null, null, null, null, null, null, null);
+    }
+
+    /** A change of primary, without its outage. */
+    public static Event ofChange(long atMillis, String kind, String shard, String server, String former) {
+        Instant at = Instant.ofEpochMilli(atMillis);
+        return new Event(at, kind, shard, server, former, null, null, null, null, null, null, null);
+    }
+
+    /** @param keptUntilMillis null if unknown */
+    public Event withLoss(@Nullable Long keptUntilMillis, @Nullable Long bytes) {
+        Instant kept = keptUntilMillis == null ? null : Instant.ofEpochMilli(keptUntilMillis);
+        return new Event(
+                at, kind, shard, server, former, outageMillis, kept, bytes, keysBefore, keysAfter, cause, lossless);
     }
 
     public Event withOutageMillis(long millis) {

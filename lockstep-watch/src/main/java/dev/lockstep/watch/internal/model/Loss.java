@@ -66,16 +66,12 @@ public record Loss(
                 Separator.LINE,
                 Message.of("watch.loss.restore", keptUntil),
                 Message.of("watch.loss.accept", RedisCli.quoted(name + "=" + CODE + " at " + at)));
-        return Finding.of(
-                CODE,
-                Severity.ERROR,
-                shard,
-                server,
-                new Finding.Text(
-                        Message.of("watch.where.loss", Texts.orEnglish(labelMessage, label), at),
-                        Message.join(Separator.COLON, describeCause(), describeExtent()),
-                        Message.of("watch.loss.risk"),
-                        fix));
+        Finding.Text text = new Finding.Text(
+                Message.of("watch.where.loss", Texts.orEnglish(labelMessage, label), at),
+                Message.join(Separator.COLON, describeCause(), describeExtent()),
+                Message.of("watch.loss.risk"),
+                fix);
+        return Finding.of(CODE, Severity.ERROR, shard, server, text);
     }
 
     private Message describeCause() {

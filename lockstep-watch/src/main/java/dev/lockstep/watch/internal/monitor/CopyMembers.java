@@ -16,10 +16,7 @@ import java.util.function.BinaryOperator;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Combines the states of the members of one copy. It may be split into several processes, its members, which are named "index/count", such
- * as 0/3.
- */
+/** Combines the states of the members of one copy. */
 final class CopyMembers {
 
     private static final List<String> PHASES = List.of("connecting", "full-copy", "catch-up", "live");
@@ -123,7 +120,6 @@ final class CopyMembers {
      * phase "connecting" and no metrics. Null if no URL is reachable.
      */
     static @Nullable CopyState aggregate(List<MemberView> members) {
-        // silence() is the reason why a member is unreachable, or null.
         List<CopyState> states = members.stream()
                 .filter(member -> member.silence() == null)
                 .map(MemberView::state)

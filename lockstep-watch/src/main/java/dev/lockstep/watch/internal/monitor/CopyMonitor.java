@@ -1,6 +1,7 @@
 package dev.lockstep.watch.internal.monitor;
 
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.internal.Failures;
 import dev.lockstep.watch.CopyState;
 import dev.lockstep.watch.internal.io.Http;
 import dev.lockstep.watch.internal.io.HttpReply;
@@ -36,28 +37,9 @@ public final class CopyMonitor {
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
     private static final Message NOT_A_SYNC_MESSAGE = Message.of("watch.copy.not-sync");
 
-    /** The URL responded, but not with the state of a copy. */
-    private static final class UnexpectedResponseException extends IOException implements Message.Carrier {
-
-        private static final long serialVersionUID = 1;
-
-        private final Message reason;
-
-        UnexpectedResponseException(Message reason, @Nullable Throwable cause) {
-            super(reason.toString(), cause);
-            this.reason = reason;
-        }
-
-        @Override
-        public Message localizableMessage() {
-            return reason;
-        }
-    }
-
     private final String name;
     private final List<URI> urls;
     private final Supplier<@Nullable String> token;
-    /** Derives the issues to report, such as lag or an unreachable member, from the polled states. */
     private final CopyRules rules;
 
     private final AtomicReferenceArray<PollResult> results;
@@ -124,7 +106,6 @@ public final class CopyMonitor {
         PollResult first = all.getFirst();
         // The member list is empty for a copy of one process, whose state is then used directly.
         CopyState state = members.isEmpty() && first.error() == null ? first.state() : CopyMembers.aggregate(members);
-        // "Complete" means that each member is reachable at exactly one URL, which also holds for an empty list.
         if (state != null && CopyMembers.isComplete(members)) {
             view = view(/* reached= */ true, rules.evaluate(state, before, nowMillis), state, members);
         } else {
@@ -140,13 +121,14 @@ public final class CopyMonitor {
         return new CopyView(name, urls.getFirst().toString(), health, reached, issues, List.of(), state, members);
     }
 
+    /** @throws Failures.InvalidInput if the URL responds, but not with the state of a copy */
     private CopyState fetchState(URI url) throws IOException {
         HttpReply reply = Http.get(URI.create(url.toString().replaceFirst("/+$", "") + PATH), token.get(), TIMEOUT);
         if (reply.status() < 0) { // no HTTP
-            throw new UnexpectedResponseException(NOT_A_SYNC_MESSAGE, null);
+            throw new Failures.InvalidInput(NOT_A_SYNC_MESSAGE, null);
         }
         if (reply.status() != HttpURLConnection.HTTP_OK) {
-            throw new UnexpectedResponseException(
+            throw new Failures.InvalidInput(
                     reply.status() == HttpURLConnection.HTTP_UNAUTHORIZED
                             ? Message.of("watch.copy.token")
                             : Message.of("watch.copy.status", reply.status()),
@@ -155,11 +137,11 @@ public final class CopyMonitor {
         try {
             CopyState state = Json.MAPPER.readValue(reply.body(), CopyState.class);
             if (state == null) {
-                throw new UnexpectedResponseException(NOT_A_SYNC_MESSAGE, null);
+                throw new Failures.InvalidInput(NOT_A_SYNC_MESSAGE, null);
             }
             return state;
         } catch (JacksonException e) {
-            throw new UnexpectedResponseException(NOT_A_SYNC_MESSAGE, e);
+            throw new Failures.InvalidInput(NOT_A_SYNC_MESSAGE, e);
         }
     }
 }

@@ -21,10 +21,7 @@ import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Derives the findings of one copy, a running {@code lockstep sync} job, from its reported state. A copy may consist of several processes,
- * its members.
- */
+/** Derives the findings of one copy from its reported state. */
 public final class CopyRules {
 
     /** A copy recovers from a failover or a restart by itself, so a problem must last this long to be reported. */

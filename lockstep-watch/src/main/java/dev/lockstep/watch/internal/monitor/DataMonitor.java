@@ -10,7 +10,6 @@ import dev.lockstep.watch.internal.model.Event;
 import dev.lockstep.watch.internal.model.Loss;
 import dev.lockstep.watch.internal.model.WatchState;
 import dev.lockstep.watch.internal.model.WatchState.SkippedCheck;
-import java.time.Instant;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -64,24 +63,19 @@ final class DataMonitor {
             awaitingSampleSinceMillis.remove(shard.name());
             long restartedAtMillis = history.data.unverifiedRestartAtMillis(shard);
             if (primary != null && nowMillis - restartedAtMillis < Loss.RETENTION.toMillis()) {
-                notChecked.put(
-                        shard.name(),
-                        SkippedCheck.of(
-                                Loss.CODE,
-                                Message.verbatim(primary.address().toString()),
-                                Message.of("watch.skipped.restart", Loss.truncateToSecond(restartedAtMillis))));
+                skip(shard, primary, Message.of("watch.skipped.restart", Loss.truncateToSecond(restartedAtMillis)));
             }
         } else if (data != null
                 || nowMillis - awaitingSampleSinceMillis.computeIfAbsent(shard.name(), _ -> nowMillis)
                         >= SAMPLE_GRACE_MILLIS) {
-            notChecked.put(
-                    shard.name(),
-                    SkippedCheck.of(
-                            Loss.CODE,
-                            Message.verbatim(primary.address().toString()),
-                            Message.of("watch.skipped.no-key-count")));
+            skip(shard, primary, Message.of("watch.skipped.no-key-count"));
         }
         return data;
+    }
+
+    private void skip(Shard shard, Node primary, Message reason) {
+        Message where = Message.verbatim(primary.address().toString());
+        notChecked.put(shard.name(), SkippedCheck.of(Loss.CODE, where, reason));
     }
 
     /**
@@ -92,15 +86,7 @@ final class DataMonitor {
         if (stored != null
                 && !first.isSameProcess(stored)
                 && !(first.hasRestartedSince(stored) && first.server().equals(stored.server()))) {
-            history.add(new Event(
-                    Instant.ofEpochMilli(nowMillis),
-                    Event.NEW_PROCESS,
-                    shard.name(),
-                    first.server(),
-                    stored.server(),
-                    null,
-                    null,
-                    null));
+            history.add(Event.ofChange(nowMillis, Event.NEW_PROCESS, shard.name(), first.server(), stored.server()));
         }
     }
 

@@ -80,11 +80,8 @@ public final class DeploymentMonitor {
 
     private final Map<String, FailoverDetector> failoverDetectors = new HashMap<>();
     private final Set<String> recordedAsUnreachable = new HashSet<>();
-    /** Tracks key counts and memory, and detects data loss. */
     private final DataMonitor data;
-    /** Produces the findings about lagging and missing replicas. */
     private final ReplicaRules replicaRules;
-    /** Remembers sentinels or cluster nodes, in case no configured address answers after this monitor restarts. */
     private final FallbackSeeds fallbackSeeds;
 
     private Topology topology = new Topology(0, List.of());
@@ -322,9 +319,7 @@ public final class DeploymentMonitor {
     }
 
     public HistoryStore.Stored stored(DoctorScheduler doctor) {
-        return doctor.stored(history.saved(clock.millis()))
-                .with(ownIssues, knownReplicas)
-                .with(fallbackSeeds.saved());
+        return doctor.stored(history.saved(clock.millis())).with(ownIssues, knownReplicas, fallbackSeeds.saved());
     }
 
     /** The replicas that a standalone primary has had, including missing ones. Thread-safe. */

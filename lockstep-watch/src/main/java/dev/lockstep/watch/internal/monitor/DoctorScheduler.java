@@ -10,6 +10,7 @@ import dev.lockstep.topology.Message;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.watch.internal.history.History;
 import dev.lockstep.watch.internal.model.Issue;
 import dev.lockstep.watch.internal.model.Texts;
@@ -54,8 +55,8 @@ public final class DoctorScheduler {
     private static final long OVERDUE_MILLIS = 60_000;
 
     private final DeploymentMonitor monitor;
-    /** The connections to the deployment, which poll its topology and run the checks. */
     private final Observation observation;
+    private final TopologyWatcher watcher;
 
     private final Executor executor;
     private final Clock clock;
@@ -96,7 +97,7 @@ public final class DoctorScheduler {
             Runnable onFindingsChanged) {
         this.monitor = monitor;
         this.observation = monitor.observation;
-        // Restore the state and configuration findings that were saved before a restart.
+        this.watcher = observation.watcher();
         this.stateIssues = stored.present();
         this.configIssues = stored.setUp();
         this.issues = Issue.union(stateIssues, configIssues);
@@ -113,7 +114,7 @@ public final class DoctorScheduler {
      */
     public void poll(int totalServers, long nowMillis) {
         // Unlike current(), seen() lists the polled nodes even before a primary is verified.
-        Topology topology = observation.watcher().seen();
+        Topology topology = watcher.seen();
         millisSinceSuccess.addAndGet(
                 Math.min(Math.abs(nowMillis - lastPollMillis), 2 * DeploymentMonitor.INTERVAL.toMillis()));
         lastPollMillis = nowMillis;
@@ -148,16 +149,15 @@ public final class DoctorScheduler {
     /** A value that changes with the topology, with a primary's acceptance of writes, or with a sentinel's view. */
     private List<Object> fingerprint() {
         return List.of(
-                observation.watcher().seen().version(),
+                watcher.seen().version(),
                 monitor.writeHealthFingerprints(),
-                observation.watcher().sentinels().stream()
+                watcher.sentinels().stream()
                         .map(view -> view.reachable() + " " + view.primary() + " " + view.flags())
                         .toList());
     }
 
     private void examine(boolean includeConfig) {
         try {
-            // Checks the state twice, one second apart, and keeps only the findings that both checks show.
             Snapshot snapshot = observation.settledSnapshot();
             List<Finding> findings = Stream.concat(snapshot.findings().stream(), snapshot.notes().stream())
                     .toList();
@@ -177,21 +177,7 @@ public final class DoctorScheduler {
             }
             // The configuration rules would mistake a missing primary for a missing setting.
             if (includeConfig && hasPrimaries()) {
-                Report report = observation.setUpReport();
-                // A server may have been restarting, so newly skipped checks are retried once, without delay.
-                boolean hasNewGaps = !configNotChecked.containsAll(report.notChecked());
-                configNotChecked = report.notChecked();
-                configIssues = Issue.fromFindings(
-                        configIssues,
-                        retention(
-                                        observation.watcher().seen(),
-                                        observation.watcher().sentinels())
-                                .mergeConfigFindings(configIssues, report.findings(), configNotChecked),
-                        clock.millis());
-                issues = Issue.union(stateIssues, configIssues);
-                // 0 makes the configuration check due at the next examination.
-                configCheckedAtMillis = hasNewGaps && !configCheckRetried ? 0 : clock.millis();
-                configCheckRetried = configCheckedAtMillis == 0;
+                examineConfig();
             }
         } catch (RuntimeException e) {
             if (!Thread.currentThread().isInterrupted()) {
@@ -203,30 +189,40 @@ public final class DoctorScheduler {
         }
     }
 
+    private void examineConfig() {
+        Report report = observation.setUpReport();
+        // A server may have been restarting, so newly skipped checks are retried once, without delay.
+        boolean hasNewGaps = !configNotChecked.containsAll(report.notChecked());
+        configNotChecked = report.notChecked();
+        List<Finding> findings = retention(watcher.seen(), watcher.sentinels())
+                .mergeConfigFindings(configIssues, report.findings(), configNotChecked);
+        configIssues = Issue.fromFindings(configIssues, findings, clock.millis());
+        issues = Issue.union(stateIssues, configIssues);
+        // 0 makes the configuration check due at the next examination.
+        configCheckedAtMillis = hasNewGaps && !configCheckRetried ? 0 : clock.millis();
+        configCheckRetried = configCheckedAtMillis == 0;
+    }
+
     private boolean hasPrimaries() {
-        return observation.watcher().current().shards().stream()
+        return watcher.current().shards().stream()
                 .anyMatch(shard -> shard.primary() != null && shard.primary().reachable());
     }
 
-    /** Creates the merger that keeps earlier findings that could not be rechecked, for example because their server is unreachable. */
     private FindingRetention retention(Topology topology, List<SentinelView> sentinels) {
         return new FindingRetention(topology, sentinels, monitor.history.data.shardCount(), monitor.knownReplicas());
     }
 
     /** Returns a warning if examinations have been failing or hanging, since all other findings are then out of date. */
     Optional<Finding> overdueFinding() {
-        return millisSinceSuccess.get() < intervalMillis + OVERDUE_MILLIS
-                ? Optional.empty()
-                : Optional.of(Finding.of(
-                        NOT_EXAMINED,
-                        Severity.WARN,
-                        null,
-                        null,
-                        new Finding.Text(
-                                Texts.location("the deployment"),
-                                Message.of("watch.not-examined.problem"),
-                                Message.of("watch.not-examined.risk"),
-                                Message.of("watch.not-examined.fix"))));
+        if (millisSinceSuccess.get() < intervalMillis + OVERDUE_MILLIS) {
+            return Optional.empty();
+        }
+        Finding.Text text = new Finding.Text(
+                Texts.location("the deployment"),
+                Message.of("watch.not-examined.problem"),
+                Message.of("watch.not-examined.risk"),
+                Message.of("watch.not-examined.fix"));
+        return Optional.of(Finding.of(NOT_EXAMINED, Severity.WARN, null, null, text));
     }
 
     boolean isExamined() {

@@ -8,7 +8,6 @@ import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.watch.internal.history.History;
 import dev.lockstep.watch.internal.model.Event;
-import java.time.Instant;
 import java.util.HashSet;
 import java.util.Objects;
 import java.util.Set;
@@ -62,11 +61,7 @@ final class FailoverDetector {
     private @Nullable PendingFailover pendingFailover;
     private @Nullable PendingSwitchover pendingSwitchover;
 
-    /**
-     * Creates a detector for one shard.
-     *
-     * @param freezeDetectionMillis a failure that is noticed at least this long after the last reply counts as a freeze rather than a crash
-     */
+    /** @param freezeDetectionMillis a failure noticed at least this long after the last reply counts as a freeze rather than a crash */
     FailoverDetector(History eventLog, Function<NodeAddress, OffsetLog> offsetLogs, long freezeDetectionMillis) {
         this.eventLog = eventLog;
         this.offsetLogs = offsetLogs;
@@ -137,13 +132,9 @@ final class FailoverDetector {
     private void onSamePrimary(String shard, Node before, Node current, ReplicationInfo info, long nowMillis) {
         String address = current.address().toString();
         if (unreachableSinceMillis != null && nowMillis - unreachableSinceMillis >= MIN_OUTAGE_MILLIS) {
-            recordOutage(
-                    shard,
-                    address,
-                    nowMillis
-                            - estimateLastWriteMillis(
-                                    unreachableSinceMillis, info.position().offset()),
-                    nowMillis);
+            long lastWriteMillis = estimateLastWriteMillis(
+                    unreachableSinceMillis, info.position().offset());
+            recordOutage(shard, address, nowMillis - lastWriteMillis, nowMillis);
         }
         boolean restarted = current.runId() == null
                 ? unreachableSinceMillis != null
@@ -168,15 +159,8 @@ final class FailoverDetector {
                 : null;
         if (!isSameProcess(before, current)) {
             String former = before.address().toString();
-            eventLog.add(new Event(
-                    Instant.ofEpochMilli(nowMillis),
-                    Event.NEW_PROCESS,
-                    shard,
-                    address,
-                    former,
-                    outageMillis,
-                    null,
-                    null));
+            Event event = Event.ofChange(nowMillis, Event.NEW_PROCESS, shard, address, former);
+            eventLog.add(outageMillis == null ? event : event.withOutageMillis(outageMillis));
             if (outageMillis != null) {
                 eventLog.recordOutage(outageMillis);
             }
@@ -189,15 +173,8 @@ final class FailoverDetector {
     private void recordAddressMove(String shard, NodeAddress address, ReplicationInfo info, long nowMillis) {
         // Writes before this moment have reached the successor.
         Long keptUntilMillis = primaryLog.lastMillisAtOrBelow(info.forkOffset());
-        eventLog.add(new Event(
-                Instant.ofEpochMilli(nowMillis),
-                Event.FAILOVER,
-                shard,
-                address.toString(),
-                address.toString(),
-                null,
-                keptUntilMillis == null ? null : Instant.ofEpochMilli(keptUntilMillis),
-                null));
+        eventLog.add(Event.ofChange(nowMillis, Event.FAILOVER, shard, address.toString(), address.toString())
+                .withLoss(keptUntilMillis, null));
     }
 
     private static boolean isSameProcess(Node before, Node node) {
@@ -232,15 +209,10 @@ final class FailoverDetector {
         Long keptUntilMillis = primaryLog.lastMillisAtOrBelow(forkOffset);
         // A former primary that is still up also streams the sentinels' hello messages, which would count as a loss.
         long lostBytes = forkOffset < 0 || unreachableSinceMillis == null ? 0 : primaryLog.offset() - forkOffset;
-        Event event = new Event(
-                Instant.ofEpochMilli(nowMillis),
-                unreachableSinceMillis == null ? Event.SWITCHOVER : Event.FAILOVER,
-                shard,
-                successor.toString(),
-                former.address().toString(),
-                null,
-                keptUntilMillis == null ? null : Instant.ofEpochMilli(keptUntilMillis),
-                lostBytes > 0 ? (Long) lostBytes : null);
+        String kind = unreachableSinceMillis == null ? Event.SWITCHOVER : Event.FAILOVER;
+        String formerAddress = former.address().toString();
+        Event event = Event.ofChange(nowMillis, kind, shard, successor.toString(), formerAddress)
+                .withLoss(keptUntilMillis, lostBytes > 0 ? (Long) lostBytes : null);
         if (unreachableSinceMillis != null) {
             long lastWriteMillis = estimateLastWriteMillis(unreachableSinceMillis, forkOffset);
             long millis = offsetLogs.apply(successor).primarySinceMillis() - lastWriteMillis;

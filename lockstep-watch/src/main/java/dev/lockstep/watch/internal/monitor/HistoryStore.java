@@ -80,12 +80,8 @@ public final class HistoryStore implements AutoCloseable {
                     FallbackSeeds.Saved.EMPTY);
         }
 
-        Stored with(List<Issue> ownIssues, List<ReplicaRules.KnownReplica> known) {
-            return new Stored(format, history, present, setUp, ownIssues, accepted, known, seeds);
-        }
-
-        Stored with(FallbackSeeds.Saved known) {
-            return new Stored(format, history, present, setUp, own, accepted, replicas, known);
+        Stored with(List<Issue> ownIssues, List<ReplicaRules.KnownReplica> known, FallbackSeeds.Saved knownSeeds) {
+            return new Stored(format, history, present, setUp, ownIssues, accepted, known, knownSeeds);
         }
 
         public Stored with(Verdict verdict) {

@@ -96,11 +96,11 @@ final class OffsetLog {
     }
 
     synchronized long lastReplyAtMillis() {
-        return samples.isEmpty() ? 0 : last().repliedAtMillis;
+        return samples.isEmpty() ? 0 : samples.getLast().repliedAtMillis;
     }
 
     synchronized long offset() {
-        return samples.isEmpty() ? 0 : last().offset;
+        return samples.isEmpty() ? 0 : samples.getLast().offset;
     }
 
     /** When it first answered as a primary. */
@@ -139,7 +139,7 @@ final class OffsetLog {
         if (samples.isEmpty()) {
             return 0;
         }
-        Sample last = last();
+        Sample last = samples.getLast();
         Sample earlier = samples.get(Math.max(0, samples.size() - 1 - RATE_INTERVALS));
         long written = last.offset - earlier.offset;
         if (written <= 0 || offset <= last.offset) {
@@ -147,9 +147,5 @@ final class OffsetLog {
         }
         return last.sentAtMillis
                 + Math.round((double) (offset - last.offset) / written * (last.sentAtMillis - earlier.sentAtMillis));
-    }
-
-    private Sample last() {
-        return samples.getLast();
     }
 }

@@ -78,22 +78,13 @@ public final class ReplicaRules {
         Long lagMillis = replica.lagMillis();
         String address = replica.address();
         if (lagMillis != null && lagMillis >= maxLagMillis) {
-            lagging.put(
-                    address,
-                    Finding.of(
-                            LAGGING,
-                            Severity.WARN,
-                            shard,
-                            address,
-                            new Finding.Text(
-                                    Message.verbatim(address),
-                                    Message.of(
-                                            "watch.replica-lagging.problem",
-                                            address,
-                                            lagMillis / 1_000,
-                                            Objects.requireNonNullElse(replica.lagBytes(), 0L)),
-                                    Message.of("watch.replica-lagging.risk"),
-                                    Message.of("watch.replica-lagging.fix"))));
+            long lagBytes = Objects.requireNonNullElse(replica.lagBytes(), 0L);
+            Finding.Text text = new Finding.Text(
+                    Message.verbatim(address),
+                    Message.of("watch.replica-lagging.problem", address, lagMillis / 1_000, lagBytes),
+                    Message.of("watch.replica-lagging.risk"),
+                    Message.of("watch.replica-lagging.fix"));
+            lagging.put(address, Finding.of(LAGGING, Severity.WARN, shard, address, text));
         } else if (replica.state().equals(NodeState.PRIMARY)
                 || (upperBoundMillis != null && upperBoundMillis <= Math.max(maxLagMillis / 2, 1_500))) {
             lagging.remove(address);

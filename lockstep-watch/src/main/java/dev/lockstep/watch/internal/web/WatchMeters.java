@@ -27,8 +27,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Exports a {@link WatchState} as Micrometer meters, for deployments, backups and copies ({@code lockstep sync} jobs, whose processes are
- * called members). Metrics that the client or {@code sync} also export have the same names. docs/reference/watch.md lists them.
+ * Exports a {@link WatchState} as Micrometer meters.
+ * Metrics that the client or {@code sync} also export have the same names. docs/reference/watch.md lists them.
  */
 public final class WatchMeters {
 
@@ -144,17 +144,15 @@ public final class WatchMeters {
         if (upload != null) {
             // If nothing restorable has been uploaded yet, measure the age from when the upload was configured.
             Instant restorableUntil = Objects.requireNonNullElse(upload.reaches(), upload.since());
-            seconds(
-                    "backup.upload.age.seconds",
-                    tags,
-                    Math.max(0, Duration.between(restorableUntil, now).toMillis()));
+            age("backup.upload.age.seconds", tags, restorableUntil, now);
         }
         if (backup.latest() != null) {
-            seconds(
-                    "backup.age.seconds",
-                    tags,
-                    Math.max(0, Duration.between(backup.latest(), now).toMillis()));
+            age("backup.age.seconds", tags, backup.latest(), now);
         }
+    }
+
+    private void age(String name, Tags tags, Instant time, Instant now) {
+        seconds(name, tags, Math.max(0, Duration.between(time, now).toMillis()));
     }
 
     private void addShardData(Tags tags, WatchState.@Nullable Data data) {

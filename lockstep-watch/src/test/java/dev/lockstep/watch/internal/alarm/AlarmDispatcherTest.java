@@ -38,14 +38,14 @@ class AlarmDispatcherTest {
     void aFindingRaisesOneAlarmHoweverItsFiguresChange() {
         List<Issue> first = lastingLag();
         List<Issue> later = rules.evaluate(behind(99_000), first, 60_000);
-        assertThat(Alarm.forChanges("x", List.of(), first, Severity.WARN, 0))
+        assertThat(Alarm.forChanges("x", List.of(), first, List.of(), Severity.WARN, 0))
                 .extracting(Alarm::status)
                 .containsExactly("firing");
-        assertThat(Alarm.forChanges("x", List.of(), first, Severity.ERROR, 0)).isEmpty();
-        assertThat(Alarm.forChanges("x", first, later, Severity.WARN, 0)).isEmpty();
+        assertThat(Alarm.forChanges("x", List.of(), first, List.of(), Severity.ERROR, 0)).isEmpty();
+        assertThat(Alarm.forChanges("x", first, later, List.of(), Severity.WARN, 0)).isEmpty();
         assertThat(later.get(0).since()).isEqualTo(first.get(0).since());
         List<Issue> mended = rules.evaluate(behind(0), later, 61_000);
-        assertThat(Alarm.forChanges("x", later, mended, Severity.WARN, 0))
+        assertThat(Alarm.forChanges("x", later, mended, List.of(), Severity.WARN, 0))
                 .extracting(Alarm::status)
                 .containsExactly("resolved");
     }
@@ -68,10 +68,10 @@ class AlarmDispatcherTest {
                 null,
                 null,
                 null);
-        assertThat(Alarm.forChanges("x", List.of(warning), List.of(error), Severity.WARN, 0))
+        assertThat(Alarm.forChanges("x", List.of(warning), List.of(error), List.of(), Severity.WARN, 0))
                 .extracting(Alarm::status)
                 .containsExactly("firing");
-        assertThat(Alarm.forChanges("x", List.of(error), List.of(warning), Severity.ERROR, 0))
+        assertThat(Alarm.forChanges("x", List.of(error), List.of(warning), List.of(), Severity.ERROR, 0))
                 .extracting(Alarm::status)
                 .containsExactly("resolved");
     }
@@ -89,7 +89,7 @@ class AlarmDispatcherTest {
             List<Issue> after =
                     List.of(Issue.of(Finding.of("no-primary", Severity.ERROR, "main", "a:1", text), Instant.EPOCH));
             alarmCounts.add(
-                    Alarm.forChanges("x", before, after, Severity.WARN, 0).size());
+                    Alarm.forChanges("x", before, after, List.of(), Severity.WARN, 0).size());
             before = Alarm.nextBaseline(before, after);
         }
         assertThat(alarmCounts).containsExactly(1, 0, 1, 0, 0, 0, 0, 0);
@@ -120,7 +120,7 @@ class AlarmDispatcherTest {
                 null,
                 null,
                 null);
-        Alarm alarm = Alarm.forChanges("x", List.of(), List.of(issue), Severity.WARN, 0)
+        Alarm alarm = Alarm.forChanges("x", List.of(), List.of(issue), List.of(), Severity.WARN, 0)
                 .get(0);
         Path begun = folder.resolve("begun");
         var command = new AlarmReceiver.Command("(head -c 1; touch '" + begun + "'; exec sleep 60); true");

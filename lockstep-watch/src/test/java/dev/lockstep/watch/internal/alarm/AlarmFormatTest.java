@@ -96,7 +96,7 @@ class AlarmFormatTest {
         String address = "/v2/enqueue,secret=env:KEY";
         JsonNode first = send("pagerduty", address, firing("shop", warning("x", worse.where())));
         send("pagerduty", address, firing("shop", worse));
-        send("pagerduty", address, Alarm.forChanges("shop", List.of(worse), List.of(), Severity.WARN, 5));
+        send("pagerduty", address, Alarm.forChanges("shop", List.of(worse), List.of(), List.of(), Severity.WARN, 5));
         send("pagerduty", address, List.of(Alarm.test(NOW)));
 
         assertThat(service.all("/event_action")).containsExactly("trigger", "trigger", "resolve", "trigger", "resolve");

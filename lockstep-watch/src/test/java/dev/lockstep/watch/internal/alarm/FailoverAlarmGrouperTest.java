@@ -40,7 +40,7 @@ class FailoverAlarmGrouperTest {
     }
 
     private void tell(List<Issue> issues) {
-        Alarm.forChanges("shop", known, issues, Severity.NOTE, now).forEach(this::hear);
+        Alarm.forChanges("shop", known, issues, List.of(), Severity.NOTE, now).forEach(this::hear);
         known = issues;
     }
 

@@ -48,11 +48,12 @@ final class Findings {
     }
 
     static List<Alarm> firing(String name, Issue... issues) {
-        return Alarm.forChanges(name, List.of(), List.of(issues), Severity.NOTE, 0);
+        return Alarm.forChanges(name, List.of(), List.of(issues), List.of(), Severity.NOTE, 0);
     }
 
     static Event failover(long at) {
-        return new Event(
-                Instant.ofEpochMilli(at), Event.FAILOVER, "main", "new:1", "old:1", 4_200L, Instant.EPOCH, 77L);
+        return Event.ofChange(at, Event.FAILOVER, "main", "new:1", "old:1")
+                .withOutageMillis(4_200)
+                .withLoss(0L, 77L);
     }
 }
