@@ -91,7 +91,7 @@ class FrozenApplicationIT {
 
     @Test
     void everyThreadIsFrozenAndAnInterruptLeavesNothing() {
-        Drill drill = inThePause(() -> {
+        Drill<?> drill = inThePause(() -> {
             await().untilAsserted(() -> assertThat(statesOfThreads(application().orElseThrow()))
                     .isNotEmpty()
                     .allMatch(status -> status.contains("T (stopped)")));
@@ -105,12 +105,12 @@ class FrozenApplicationIT {
     @Tag("full")
     @Test
     void aDrillWhoseApplicationDiesHasNoVerdict() {
-        Drill drill = inThePause(() -> application().orElseThrow().destroyForcibly());
+        Drill<?> drill = inThePause(() -> application().orElseThrow().destroyForcibly());
 
         assertThatThrownBy(drill::run).hasMessageStartingWith("Application process 1 exited");
     }
 
-    private static Drill inThePause(Runnable action) {
+    private static Drill<?> inThePause(Runnable action) {
         return Drill.of(pausedAroundAFailover(DrillSettings.Topology.SENTINEL)).listener(new DrillListener() {
             @Override
             public void onFault(long atNanos, String what) {
