@@ -118,12 +118,12 @@ public final class Deployment {
     /** The provider that gives the user and password of the data nodes for each new connection. */
     @SuppressWarnings("deprecation") // Lettuce 6 has no replacement for RedisCredentialsProvider
     public RedisCredentialsProvider credentials() {
-        return settings.login.credentials().withTimeout(settings.connectTimeout);
+        return settings.login.credentials().withTimeout(connectTimeout());
     }
 
     /** Asks {@link #credentials()} for the user and password of a new connection to a data node. */
     public CompletableFuture<RedisCredentials> resolveCredentials() {
-        return settings.login.credentials().resolve(settings.connectTimeout);
+        return settings.login.credentials().resolve(connectTimeout());
     }
 
     /**
@@ -153,12 +153,12 @@ public final class Deployment {
 
     /** How long a node may take to answer before it is suspected; default 250 ms. */
     public Duration socketTimeout() {
-        return settings.socketTimeout;
+        return Objects.requireNonNullElse(settings.socketTimeout, TimeoutDefaults.SOCKET_TIMEOUT);
     }
 
     /** How long a server may take to accept a connection, and again to answer its handshake; default 1 s. */
     public Duration connectTimeout() {
-        return settings.connectTimeout;
+        return Objects.requireNonNullElse(settings.connectTimeout, TimeoutDefaults.CONNECT_TIMEOUT);
     }
 
     /**
@@ -179,12 +179,12 @@ public final class Deployment {
 
     /** Whether {@link #socketTimeout()} was set explicitly, even if to its default value. */
     public boolean hasSocketTimeout() {
-        return settings.hasSocketTimeout;
+        return settings.socketTimeout != null;
     }
 
     /** Whether {@link #connectTimeout()} was set explicitly, even if to its default value. */
     public boolean hasConnectTimeout() {
-        return settings.hasConnectTimeout;
+        return settings.connectTimeout != null;
     }
 
     boolean hasHeartbeat() {
@@ -315,11 +315,9 @@ public final class Deployment {
         private Login sentinelLogin = Login.NONE;
         private @Nullable String primaryName;
         private @Nullable Duration timeout;
-        private Duration socketTimeout = TimeoutDefaults.SOCKET_TIMEOUT;
-        private Duration connectTimeout = TimeoutDefaults.CONNECT_TIMEOUT;
+        private @Nullable Duration socketTimeout;
+        private @Nullable Duration connectTimeout;
         private Duration keepAliveTimeout = TimeoutDefaults.KEEP_ALIVE_TIMEOUT;
-        private boolean hasSocketTimeout;
-        private boolean hasConnectTimeout;
         private @Nullable Duration heartbeat;
         private boolean handshakeEnabled = true;
         private boolean firstSeedIsWriter;
@@ -351,8 +349,6 @@ public final class Deployment {
             socketTimeout = other.socketTimeout;
             connectTimeout = other.connectTimeout;
             keepAliveTimeout = other.keepAliveTimeout;
-            hasSocketTimeout = other.hasSocketTimeout;
-            hasConnectTimeout = other.hasConnectTimeout;
             heartbeat = other.heartbeat;
             handshakeEnabled = other.handshakeEnabled;
             firstSeedIsWriter = other.firstSeedIsWriter;
@@ -436,14 +432,12 @@ public final class Deployment {
         /** How long a node may stay silent before Lockstep checks whether it is down. This never fails a call. Default: 250 ms. */
         public Builder socketTimeout(Duration socketTimeout) {
             this.socketTimeout = requirePositive("socketTimeout", socketTimeout);
-            this.hasSocketTimeout = true;
             return this;
         }
 
         /** How long a server may take to accept a connection, and again for the handshake. Default: 1 s. */
         public Builder connectTimeout(Duration connectTimeout) {
             this.connectTimeout = requirePositive("connectTimeout", connectTimeout);
-            this.hasConnectTimeout = true;
             return this;
         }
 
@@ -583,7 +577,7 @@ public final class Deployment {
         }
 
         private static Duration requirePositive(String name, Duration duration) {
-            if (duration.isZero() || duration.isNegative()) {
+            if (!duration.isPositive()) {
                 throw new IllegalArgumentException(name + " must be positive, but was " + duration.toMillis() + " ms");
             }
             return duration;

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.switchover.AdminConnections;
 import dev.lockstep.topology.internal.switchover.SwitchoverContext;
 import java.time.Duration;
 import java.util.List;
@@ -104,13 +105,8 @@ public record Switchover(
             Set<Option> options,
             Consumer<String> progress,
             Consumer<String> warnings) {
-        return SwitchoverContext.run(
-                watcher,
-                watcher.adminConnections(SwitchoverContext.CLIENT_NAME),
-                watcher.nanoClock(),
-                target,
-                Set.copyOf(options),
-                progress,
-                warnings);
+        AdminConnections connections = watcher.adminConnections(SwitchoverContext.CLIENT_NAME);
+        return new SwitchoverContext(watcher, connections, watcher.nanoClock(), Set.copyOf(options), progress, warnings)
+                .run(target);
     }
 }

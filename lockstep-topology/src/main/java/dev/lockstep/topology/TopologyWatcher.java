@@ -89,11 +89,10 @@ public final class TopologyWatcher implements AutoCloseable {
         this.nanoClock = nanoClock;
         deployment.seeds().forEach(NameResolver::requireLookup);
         this.client = new AsyncClient(resources);
-        // The boolean enables the detection of proxies that reject HELLO and CLIENT.
         this.dialer = new Dialer(
                 isStrict ? deployment : deployment.withoutDefaultUser(),
                 client,
-                !isStrict && deployment.mode() == Deployment.Mode.STANDALONE,
+                /* detectProxy= */ !isStrict && deployment.mode() == Deployment.Mode.STANDALONE,
                 Deployment::asCluster,
                 Deployment::withoutHandshake);
         this.sentinelClient = new AsyncClient(resources);

@@ -46,11 +46,14 @@ class TopologyMonitorIT {
                 LocalDeployment well = LocalRedis.standalone().start();
                 NetworkThreads network = NetworkThreads.start(2);
                 TopologyMonitor monitor = new TopologyMonitor(network)) {
-            TopologyWatcher first = monitor.watch(of(frozen), report -> threads.add(Thread.currentThread()));
-            monitor.watch(of(well), report -> {
-                threads.add(Thread.currentThread());
-                reports.incrementAndGet();
-            });
+            TopologyWatcher first = monitor.watch(of(frozen), report -> threads.add(Thread.currentThread()), null);
+            monitor.watch(
+                    of(well),
+                    report -> {
+                        threads.add(Thread.currentThread());
+                        reports.incrementAndGet();
+                    },
+                    null);
             until("an answer", () -> answers(first));
 
             frozen.primary().pause();
@@ -68,7 +71,7 @@ class TopologyMonitorIT {
         try (LocalDeployment servers = LocalRedis.standalone().start();
                 NetworkThreads network = NetworkThreads.start(2);
                 TopologyMonitor monitor = new TopologyMonitor(network)) {
-            TopologyWatcher watcher = monitor.watch(of(servers), report -> reports.incrementAndGet());
+            TopologyWatcher watcher = monitor.watch(of(servers), report -> reports.incrementAndGet(), null);
             until("a primary", () -> watcher.current().version() > 0 && reports.get() > 2);
             watcher.addListener((before, after) -> changes.add(after));
 
@@ -94,7 +97,7 @@ class TopologyMonitorIT {
                 TopologyMonitor monitor = new TopologyMonitor(network)) {
             eventLoops(network).forEach(thread -> thread.execute(goOn::join));
             try {
-                TopologyWatcher watcher = monitor.watch(of(servers), report -> {});
+                TopologyWatcher watcher = monitor.watch(of(servers), report -> {}, null);
 
                 assertThatThrownBy(
                                 () -> watcher.awaitPrimary(Duration.ofSeconds(1).toNanos()))
@@ -115,7 +118,7 @@ class TopologyMonitorIT {
             servers.primary().pause();
             TopologyWatcher watcher;
             try (TopologyMonitor monitor = new TopologyMonitor(network)) {
-                watcher = monitor.watch(deployment, report -> {});
+                watcher = monitor.watch(deployment, report -> {}, null);
             }
             assertThatThrownBy(watcher::awaitPrimary)
                     .isInstanceOf(TopologyException.class)

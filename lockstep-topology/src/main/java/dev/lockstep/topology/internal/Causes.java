@@ -34,14 +34,12 @@ public final class Causes {
 
     /** The {@link #message} of the root cause. */
     public static String rootMessage(Throwable failure) {
-        List<Throwable> chain = of(failure);
-        return message(chain.getLast());
+        return message(of(failure).getLast());
     }
 
     /** The translatable form of {@link #rootMessage}. */
     public static Message localizableRootMessage(Throwable failure) {
-        List<Throwable> chain = of(failure);
-        return Message.from(chain.getLast());
+        return Message.from(of(failure).getLast());
     }
 
     /** The exception's message as a user should read it, or the name of its class if it has none. */

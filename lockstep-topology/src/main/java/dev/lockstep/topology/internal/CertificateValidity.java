@@ -15,7 +15,7 @@ public record CertificateValidity(Duration remaining, Duration total) {
     private static final int RENEWAL_DIVISOR = 6;
 
     public boolean isExpired() {
-        return remaining.isNegative() || remaining.isZero();
+        return !remaining.isPositive();
     }
 
     public boolean expiresSoon() {

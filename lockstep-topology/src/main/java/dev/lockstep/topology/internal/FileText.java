@@ -43,31 +43,23 @@ public final class FileText {
 
     /** A user-facing reason why a file cannot be read. */
     public static Message describeFailure(IOException failure) {
-        if (failure instanceof NoSuchFileException) {
-            return Message.of("topology.file.not-found");
-        }
-        if (failure instanceof AccessDeniedException) {
-            return Message.of("topology.file.access-denied");
-        }
-        return Message.verbatim(String.valueOf(failure.getMessage()));
+        return switch (failure) {
+            case NoSuchFileException _ -> Message.of("topology.file.not-found");
+            case AccessDeniedException _ -> Message.of("topology.file.access-denied");
+            default -> Message.verbatim(String.valueOf(failure.getMessage()));
+        };
     }
 
     /** As {@link #describeFailure}, but names the file, for an operation on several. Some file exceptions have only a path as their message. */
     public static String describeWithPath(Exception failure) {
-        if (failure instanceof NoSuchFileException missing) {
-            return missing.getFile() + " does not exist";
-        }
-        if (failure instanceof AccessDeniedException denied) {
-            return "permission denied for " + denied.getFile();
-        }
-        if (failure instanceof FileAlreadyExistsException existing) {
-            return existing.getFile() + " already exists";
-        }
-        if (failure instanceof CharacterCodingException) {
-            return "the file is not valid text";
-        }
-        boolean isOnlyAPath = failure instanceof FileSystemException other && other.getReason() == null;
-        return isOnlyAPath ? failure.toString() : Causes.message(failure);
+        return switch (failure) {
+            case NoSuchFileException missing -> missing.getFile() + " does not exist";
+            case AccessDeniedException denied -> "permission denied for " + denied.getFile();
+            case FileAlreadyExistsException existing -> existing.getFile() + " already exists";
+            case CharacterCodingException _ -> "the file is not valid text";
+            case FileSystemException other when other.getReason() == null -> other.toString();
+            default -> Causes.message(failure);
+        };
     }
 
     private static boolean startsWith(byte[] bytes, int... prefix) {

@@ -1,6 +1,7 @@
 package dev.lockstep.topology.internal;
 
 import dev.lockstep.topology.Message;
+import dev.lockstep.topology.SlotRange;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -28,27 +29,17 @@ public record NodeLine(
         long pingSentMillis,
         long pongReceivedMillis,
         boolean connected,
-        List<Range> ranges,
+        List<SlotRange> ranges,
         Map<Integer, String> migrating,
         Map<Integer, String> importing) {
 
     private static final int FIRST_SLOT_FIELD = 8;
 
-    /** The slots from {@code first} to {@code last}, both included. */
-    public record Range(int first, int last) {
-        public Range {
-            if (first < 0 || last >= KeySlot.COUNT || first > last) {
-                throw new IllegalArgumentException(
-                        "Invalid slot range " + first + "-" + last + ": expected an ascending range within 0-16383");
-            }
-        }
-
-        /** {@code 7} or {@code 7-9}. */
-        static Range parse(String text) {
-            int dash = text.indexOf('-');
-            int first = Integer.parseInt(dash < 0 ? text : text.substring(0, dash));
-            return new Range(first, dash < 0 ? first : Integer.parseInt(text.substring(dash + 1)));
-        }
+    /** Reads {@code 7} or {@code 7-9}. */
+    static SlotRange parseRange(String text) {
+        int dash = text.indexOf('-');
+        int first = Integer.parseInt(dash < 0 ? text : text.substring(0, dash));
+        return new SlotRange(first, dash < 0 ? first : Integer.parseInt(text.substring(dash + 1)));
     }
 
     /**
@@ -132,7 +123,7 @@ public record NodeLine(
     /** {@code 7}, {@code 7-9}, {@code [7->-id]} or {@code [7-<-id]}. */
     private void addSlots(String field) {
         if (!field.startsWith("[")) {
-            ranges.add(Range.parse(field));
+            ranges.add(parseRange(field));
             return;
         }
         int dash = field.indexOf('-');
@@ -155,8 +146,6 @@ public record NodeLine(
 
     /** A new set with the slots that the node owns. */
     public BitSet slots() {
-        BitSet slots = new BitSet();
-        ranges.forEach(range -> slots.set(range.first, range.last + 1));
-        return slots;
+        return SlotRange.toSet(ranges);
     }
 }

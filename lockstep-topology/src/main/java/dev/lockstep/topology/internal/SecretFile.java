@@ -69,7 +69,7 @@ public final class SecretFile {
     }
 
     private void checkPermissions() throws IOException {
-        if (!file.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+        if (!OwnerOnly.isPosix(file)) {
             return;
         }
         Set<PosixFilePermission> permissions = Files.getPosixFilePermissions(file);

@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal;
 
+import dev.lockstep.topology.SlotRange;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -54,7 +55,7 @@ public record SlotMigration(boolean isImport, BitSet slots) {
     public static BitSet parseSlots(String ranges) {
         BitSet slots = new BitSet();
         for (String text : ranges.strip().split(" ", -1)) {
-            NodeLine.Range range = NodeLine.Range.parse(text);
+            SlotRange range = NodeLine.parseRange(text);
             slots.set(range.first(), range.last() + 1);
         }
         return slots;

@@ -11,12 +11,14 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.function.Supplier;
@@ -109,17 +111,10 @@ public record DeploymentUri(String uri) {
         Login sentinelLogin = parseSentinelLogin(mode, options, environment);
         applyPrimaryNameAndDatabase(
                 builder, mode, path, percentDecode(fragment, "#name"), options.get(UriOption.SENTINEL_MASTER_ID));
-        if (options.containsKey(UriOption.TIMEOUT)) {
-            builder.timeout(parseDuration(options, UriOption.TIMEOUT, TimeoutDefaults.TIMEOUT));
-        }
-        if (options.containsKey(UriOption.SOCKET_TIMEOUT)) {
-            builder.socketTimeout(parseDuration(options, UriOption.SOCKET_TIMEOUT, TimeoutDefaults.SOCKET_TIMEOUT));
-        }
-        if (options.containsKey(UriOption.CONNECT_TIMEOUT)) {
-            builder.connectTimeout(parseDuration(options, UriOption.CONNECT_TIMEOUT, TimeoutDefaults.CONNECT_TIMEOUT));
-        }
-        builder.keepAliveTimeout(
-                parseDuration(options, UriOption.KEEP_ALIVE_TIMEOUT, TimeoutDefaults.KEEP_ALIVE_TIMEOUT));
+        parseDuration(options, UriOption.TIMEOUT).ifPresent(builder::timeout);
+        parseDuration(options, UriOption.SOCKET_TIMEOUT).ifPresent(builder::socketTimeout);
+        parseDuration(options, UriOption.CONNECT_TIMEOUT).ifPresent(builder::connectTimeout);
+        parseDuration(options, UriOption.KEEP_ALIVE_TIMEOUT).ifPresent(builder::keepAliveTimeout);
         builder.holdWhenIsolated(
                 parseBoolean(UriOption.HOLD_WHEN_ISOLATED, options.getOrDefault(UriOption.HOLD_WHEN_ISOLATED, "yes")));
         builder.clientName(options.get(UriOption.CLIENT_NAME));
@@ -139,9 +134,9 @@ public record DeploymentUri(String uri) {
             user = colon <= 0 ? null : percentDecode(userInfo.substring(0, colon), "user");
             password = percentDecode(userInfo.substring(colon + 1), "password");
             // user:@host names a user whose password comes from elsewhere
-            password = password == null || password.isEmpty() ? null : password;
+            password = password.isEmpty() ? null : password;
         }
-        Path file = secretPath(UriOption.PASSWORD_FILE, options);
+        Path file = file(options, UriOption.PASSWORD_FILE);
         if (file == null) {
             return new Login(user, password != null ? password : environment.get("REDISCLI_AUTH"), null);
         } else if (password == null) {
@@ -157,7 +152,7 @@ public record DeploymentUri(String uri) {
             Deployment.Mode mode, Map<UriOption, String> options, Map<String, String> environment) {
         String user = options.get(UriOption.SENTINEL_USERNAME);
         String password = options.get(UriOption.SENTINEL_PASSWORD);
-        Path file = secretPath(UriOption.SENTINEL_PASSWORD_FILE, options);
+        Path file = file(options, UriOption.SENTINEL_PASSWORD_FILE);
         if (file != null) {
             rejectInlineSecret(password, UriOption.SENTINEL_PASSWORD);
             return loginFromFile(user, UriOption.SENTINEL_PASSWORD_FILE, file);
@@ -176,11 +171,6 @@ public record DeploymentUri(String uri) {
         }
     }
 
-    private static @Nullable Path secretPath(UriOption option, Map<UriOption, String> options) {
-        String name = options.get(option);
-        return name == null ? null : path(option, name);
-    }
-
     private static SecretFile secretFile(UriOption option, Path file) {
         return new SecretFile(option.toString(), file, "in the URI instead, with %20 for a space");
     }
@@ -196,12 +186,12 @@ public record DeploymentUri(String uri) {
             Deployment.Builder builder,
             Deployment.Mode mode,
             String path,
-            @Nullable String fragment,
+            String fragment,
             @Nullable String sentinelMasterId) {
         List<String> segments = new ArrayList<>();
         for (String segment : path.split("/", -1)) {
             String text = percentDecode(segment, "path");
-            if (text != null && !text.isEmpty()) {
+            if (!text.isEmpty()) {
                 segments.add(text);
             }
         }
@@ -289,7 +279,7 @@ public record DeploymentUri(String uri) {
                                     .map(UriOption::toString)
                                     .collect(Collectors.joining(", "))));
             String value = percentDecode(after(part, '='), name);
-            if (value == null || value.isEmpty()) {
+            if (value.isEmpty()) {
                 throw invalidUri("option " + name + " has no value");
             }
             if (options.put(option, value) != null) {
@@ -299,23 +289,23 @@ public record DeploymentUri(String uri) {
         return options;
     }
 
-    private Duration parseDuration(Map<UriOption, String> options, UriOption name, Duration defaultValue) {
+    private static Optional<Duration> parseDuration(Map<UriOption, String> options, UriOption name) {
         String text = options.get(name);
         if (text == null) {
-            return defaultValue;
+            return Optional.empty();
         }
         Matcher matcher = DURATION.matcher(text);
         if (!matcher.matches() || matcher.group(1).chars().allMatch(c -> c == '0')) {
             throw invalidUri("option " + name + " is " + printable(text)
                     + "; expected a positive number with a unit of ms, s, m or h, such as 250ms");
         }
-        long number = Long.parseLong(matcher.group(1));
-        return switch (matcher.group(2)) {
-            case "ms" -> Duration.ofMillis(number);
-            case "s" -> Duration.ofSeconds(number);
-            case "m" -> Duration.ofMinutes(number);
-            default -> Duration.ofHours(number);
+        ChronoUnit unit = switch (matcher.group(2)) {
+            case "ms" -> ChronoUnit.MILLIS;
+            case "s" -> ChronoUnit.SECONDS;
+            case "m" -> ChronoUnit.MINUTES;
+            default -> ChronoUnit.HOURS;
         };
+        return Optional.of(Duration.of(Long.parseLong(matcher.group(1)), unit));
     }
 
     private void applyTls(Deployment.Builder builder, boolean tls, Map<UriOption, String> options) {
@@ -339,7 +329,7 @@ public record DeploymentUri(String uri) {
 
     private static Supplier<@Nullable String> keyPassword(Map<UriOption, String> options) {
         String password = options.get(UriOption.KEY_PASSWORD);
-        Path file = secretPath(UriOption.KEY_PASSWORD_FILE, options);
+        Path file = file(options, UriOption.KEY_PASSWORD_FILE);
         if (file != null) {
             rejectInlineSecret(password, UriOption.KEY_PASSWORD);
         }
@@ -372,22 +362,15 @@ public record DeploymentUri(String uri) {
 
     private static @Nullable Path file(Map<UriOption, String> options, UriOption option) {
         String name = options.get(option);
-        return name == null ? null : path(option, name);
-    }
-
-    private static Path path(UriOption option, String name) {
         try {
             // Like Path.of, but expands a leading ~.
-            return TypedPath.of(name);
+            return name == null ? null : TypedPath.of(name);
         } catch (InvalidPathException e) {
             throw new IllegalArgumentException(option + " is not a valid file name: " + e.getReason(), e);
         }
     }
 
-    private @Nullable String percentDecode(String text, String part) {
-        if (text.isEmpty()) {
-            return null;
-        }
+    private static String percentDecode(String text, String part) {
         // Not URLDecoder: it turns + into a space, and passwords do contain +
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         byte[] out = new byte[bytes.length];

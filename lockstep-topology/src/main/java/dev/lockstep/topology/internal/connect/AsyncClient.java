@@ -35,8 +35,8 @@ import org.jspecify.annotations.Nullable;
  */
 public class AsyncClient extends LentClient {
 
-    /** The event loop of each connection, including those still connecting. Guarded by itself. */
-    private final Map<Object, EventLoop> eventLoops = new WeakHashMap<>();
+    /** The event loop of each connection, including those still connecting. */
+    private final Map<Object, EventLoop> eventLoops = Collections.synchronizedMap(new WeakHashMap<>());
 
     private final Map<Object, InetSocketAddress> peers = Collections.synchronizedMap(new WeakHashMap<>());
 
@@ -63,16 +63,12 @@ public class AsyncClient extends LentClient {
             ConnectionBuilder builder) {
         Bootstrap bootstrap = builder.bootstrap();
         EventLoop eventLoop = bootstrap.config().group().next();
-        synchronized (eventLoops) {
-            eventLoops.put(builder.connection(), eventLoop);
-        }
+        eventLoops.put(builder.connection(), eventLoop);
         return super.initializeChannelAsync(builder.bootstrap(bootstrap.clone(eventLoop)));
     }
 
     public EventLoop eventLoopOf(StatefulConnection<?, ?> connection) {
-        synchronized (eventLoops) {
-            return Objects.requireNonNull(eventLoops.get(connection));
-        }
+        return Objects.requireNonNull(eventLoops.get(connection));
     }
 
     /** A future that is done when each event loop of this client has run a task, or has ended. */

@@ -95,10 +95,7 @@ public record Problem(Kind kind, Message message, boolean permanent, ProblemCaus
                 return permanent(Kind.UNREACHABLE, Message.of("topology.problem.refused"))
                         .withCause(ProblemCause.CONNECTION_REFUSED);
             }
-            if (cause instanceof TimeoutException) { // of the JDK, without a message
-                return timeout(style);
-            }
-            if (cause instanceof RedisCommandTimeoutException) {
+            if (cause instanceof TimeoutException || cause instanceof RedisCommandTimeoutException) {
                 return timeout(style);
             }
             if (cause instanceof ClosedChannelException) { // has no message
@@ -219,10 +216,6 @@ public record Problem(Kind kind, Message message, boolean permanent, ProblemCaus
         Message hint = style.tls() ? tlsHint(style) : Message.EMPTY;
         return temporary(Kind.UNREACHABLE, Message.join(Separator.SEMICOLON, TIMED_OUT, hint))
                 .withCause(ProblemCause.TIMEOUT);
-    }
-
-    public static Problem temporarilyUnreachable(Message message) {
-        return temporary(Kind.UNREACHABLE, message);
     }
 
     private static String abbreviate(String reply) {

@@ -70,9 +70,7 @@ public record ClusterNode(
                 line.isPrimary() ? null : line.primaryId(),
                 line.epoch(),
                 line.flags().contains("nofailover"),
-                line.ranges().stream()
-                        .map(range -> new SlotRange(range.first(), range.last()))
-                        .toList());
+                line.ranges());
     }
 
     /** {@code host:port@busport,hostname,more}; the host is empty or ? if unknown, and may be IPv6 without brackets. */

@@ -22,15 +22,6 @@ public record NodeState(
         long polledAtNanos,
         long primarySinceNanos) {
 
-    NodeState(
-            NodeAddress address,
-            @Nullable ReplicationInfo info,
-            boolean reachable,
-            long polledAtNanos,
-            long primarySinceNanos) {
-        this(address, info == null ? null : info.role(), info, reachable, polledAtNanos, primarySinceNanos);
-    }
-
     public boolean isReachablePrimary() {
         return reachable && hasPrimaryRole();
     }

@@ -309,7 +309,7 @@ public record PrimaryDecision(
 
     /**
      * Chooses between two promoted nodes. Prefers a descendant of the other, then the node that forked at the higher offset
-     * ({@code parentCut}) and so kept more writes, then the lower address.
+     * and so kept more writes, then the lower address.
      */
     private static NodeState preferredSuccessor(NodeState one, NodeState other, HistoryGraph histories) {
         ReplicationInfo oneInfo = Objects.requireNonNull(one.info());
@@ -330,17 +330,12 @@ public record PrimaryDecision(
     /** Whether a reporter names another node in a newer epoch, and that node confirms it. */
     private static boolean isConfirmedNewerPrimary(
             NamedPrimary report, AcceptedPrimary previous, ShardObservations observations) {
-        String replicationId = historyOfOtherPrimary(report, previous, observations);
+        NodeState named = observations.node(report.primary());
         return report.epoch() > previous.epoch()
-                && replicationId != null
-                && !observations.histories().isDescendant(previous.replicationId(), replicationId);
-    }
-
-    /** Null unless the named node differs from the present primary and answers as a primary. */
-    private static @Nullable String historyOfOtherPrimary(
-            NamedPrimary report, AcceptedPrimary previous, ShardObservations observations) {
-        NodeState named = report.primary().equals(previous.primary()) ? null : observations.node(report.primary());
-        return named != null && named.isReachablePrimary() ? replicationIdOf(named) : null;
+                && !report.primary().equals(previous.primary())
+                && named != null
+                && named.isReachablePrimary()
+                && !observations.histories().isDescendant(previous.replicationId(), replicationIdOf(named));
     }
 
     /** Only an ancestor provably lacks writes. A server gets an unrelated history at each restart, even if it loads all its data. */

@@ -64,14 +64,6 @@ public record ShardLayout(List<ShardEntry> shards) {
         return "Roster " + shards;
     }
 
-    @Nullable
-    ShardEntry findByName(@Nullable String name) {
-        return shards.stream()
-                .filter(shard -> shard.name().equals(name))
-                .findFirst()
-                .orElse(null);
-    }
-
     /** Computes the next layout from the previous one. */
     private static final class Builder {
 
@@ -164,9 +156,8 @@ public record ShardLayout(List<ShardEntry> shards) {
             }
             String primaryId = node.primaryId();
             ClusterNode itsPrimary = primaryId == null ? null : nodes.get(primaryId);
-            boolean followsPrimary = itsPrimary != null && itsPrimary.primary();
             return itsPrimary != null
-                            && followsPrimary
+                            && itsPrimary.primary()
                             && shard.members().contains(itsPrimary.id())
                             && !assignedOwners.contains(itsPrimary.id())
                     ? itsPrimary.id()
@@ -184,7 +175,8 @@ public record ShardLayout(List<ShardEntry> shards) {
         }
 
         private boolean isNameTaken(String name) {
-            return shardNameByOwner.containsValue(name) || previous.findByName(name) != null;
+            return shardNameByOwner.containsValue(name)
+                    || previous.shards.stream().anyMatch(shard -> shard.name.equals(name));
         }
 
         /**

@@ -38,15 +38,6 @@ public record ShardObservations(
         boolean processMayHaveChanged,
         boolean formerProcessMayRemain) {
 
-    ShardObservations(
-            Map<NodeAddress, NodeState> nodes,
-            List<NamedPrimary> namedPrimaries,
-            int reporterCount,
-            boolean discoveryComplete,
-            HistoryGraph histories) {
-        this(nodes, namedPrimaries, reporterCount, false, discoveryComplete, histories, false, false, false);
-    }
-
     @Nullable
     NodeState node(@Nullable NodeAddress address) {
         return address == null ? null : nodes.get(address);

@@ -7,16 +7,14 @@ import dev.lockstep.topology.Role;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.NameResolver;
-import dev.lockstep.topology.internal.StallAwareTimeout;
 import dev.lockstep.topology.internal.Standing;
 import dev.lockstep.topology.internal.probe.NodeProbe;
 import dev.lockstep.topology.internal.probe.ProbeContext;
-import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.api.async.RedisAsyncCommands;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -145,27 +143,16 @@ final class AddressMoveDetector {
         probeCount++;
         // Force a fresh DNS lookup.
         NameResolver.invalidate(address, nowNanos);
-        var _ = context.dialer()
-                .connect(address)
-                .thenCompose(this::identify)
+        var _ = context.queryOnNewConnection(address, AddressMoveDetector::identify)
                 .whenComplete((observed, _) -> context.executor().execute(() -> onProbeResult(observed)));
     }
 
-    private CompletableFuture<ObservedServer> identify(StatefulRedisConnection<String, String> connection) {
-        CompletableFuture<ObservedServer> observed = AdminConnection.dispatchForText(
-                        connection.async(), "INFO", "server")
+    private static CompletableFuture<ObservedServer> identify(RedisAsyncCommands<String, String> commands) {
+        return AdminConnection.dispatchForText(commands, "INFO", "server")
                 .thenCombine(
-                        AdminConnection.dispatchForText(connection.async(), "INFO", "replication"),
+                        AdminConnection.dispatchForText(commands, "INFO", "replication"),
                         (server, replication) ->
                                 new ObservedServer(new InfoText(server).field("run_id"), Standing.of(replication)));
-        StallAwareTimeout.start(
-                observed,
-                context.connectTimeoutNanos(),
-                StallAwareTimeout.schedulerOf(context.client().eventLoopOf(connection)),
-                () -> observed.completeExceptionally(new TimeoutException()));
-        return observed.whenComplete((_, _) -> {
-            var _ = connection.closeAsync();
-        });
     }
 
     /** Checks the server that another connection reached against the current primary. */

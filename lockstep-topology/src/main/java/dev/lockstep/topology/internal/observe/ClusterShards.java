@@ -352,14 +352,12 @@ final class ClusterShards implements Shards {
     }
 
     private List<NodeProbe> failoverObservers() {
-        List<NodeProbe> failoverObservers = new ArrayList<>();
-        for (ShardTracker tracker : trackersByShard.values()) {
-            NodeProbe primary = tracker.isFailoverSuspected() ? null : nodes.get(tracker.acceptedAddress());
-            if (primary != null && failoverObservers.size() < MAX_FAILOVER_OBSERVERS) {
-                failoverObservers.add(primary);
-            }
-        }
-        return failoverObservers;
+        return trackersByShard.values().stream()
+                .filter(tracker -> !tracker.isFailoverSuspected())
+                .map(tracker -> nodes.get(tracker.acceptedAddress()))
+                .filter(Objects::nonNull)
+                .limit(MAX_FAILOVER_OBSERVERS)
+                .toList();
     }
 
     /** The node that claims the shard's slots in the map, if its address is known. */

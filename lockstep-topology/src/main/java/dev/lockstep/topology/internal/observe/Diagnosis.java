@@ -114,22 +114,21 @@ public record Diagnosis(
         if (!rivals.isEmpty()) {
             return ambiguous(deployment, rivals);
         }
-        List<Finding> findings = new ArrayList<>();
+        List<Finding> sentinelFindings = new ArrayList<>();
         for (SentinelProbe sentinel : sentinels) {
             Problem problem = sentinel.wasAttempted()
                     ? sentinel.problem()
                     : Problem.timeout(ConnectionStyle.toSentinel(deployment)).withDnsDetails(sentinel.address());
             if (problem != null) {
-                findings.add(new Finding(Message.of("topology.server.sentinel", sentinel.address()), problem));
+                sentinelFindings.add(new Finding(Message.of("topology.server.sentinel", sentinel.address()), problem));
             }
         }
         long reachableSentinels =
                 sentinels.stream().filter(SentinelProbe::isReachable).count();
         boolean anySentinelReachable = reachableSentinels > 0;
+        List<Finding> findings = new ArrayList<>();
         if (anySentinelReachable || sentinels.isEmpty()) {
             // The data nodes' problems matter more than the sentinels' now, so they come first.
-            List<Finding> sentinelFindings = List.copyOf(findings);
-            findings.clear();
             if (anySentinelReachable && reachableSentinels < deployment.minimumSentinels()) {
                 Message message = Message.of(
                         "topology.discovery.too-few-sentinels", reachableSentinels, deployment.minimumSentinels());
@@ -139,12 +138,12 @@ public record Diagnosis(
             for (NodeProbe node : sentinels.isEmpty() ? nodesToReport() : namedPrimaries()) {
                 findings.add(finding(node));
             }
-            findings.addAll(sentinelFindings);
         }
+        findings.addAll(sentinelFindings);
         if (findings.isEmpty()) {
             findings.add(new Finding(
                     Message.of("topology.server.all"),
-                    Problem.temporarilyUnreachable(Message.of("topology.discovery.no-response-yet"))));
+                    Problem.temporary(Kind.UNREACHABLE, Message.of("topology.discovery.no-response-yet"))));
         }
         // If sentinels reply but their primary is unreachable, the kind is NO_PRIMARY. Otherwise it is the most
         // informative kind found.

@@ -137,8 +137,12 @@ final class ShardTracker {
 
     /** Whether a primary is accepted, and answers. */
     boolean hasReachablePrimary() {
+        return reachablePrimary() != null;
+    }
+
+    private @Nullable NodeProbe reachablePrimary() {
         NodeProbe probe = members.get(accepted.writableAddress());
-        return probe != null && probe.state().isReachablePrimary();
+        return probe != null && probe.state().isReachablePrimary() ? probe : null;
     }
 
     /** Checks the server that a new connection has reached. If it descends from the primary, switches to it and returns true. */
@@ -156,7 +160,7 @@ final class ShardTracker {
 
     /** The client guarantees that do not hold on this shard, each with its reason. */
     Map<Promise, UnkeptReason> unkeptPromises() {
-        NodeProbe primary = hasReachablePrimary() ? members.get(accepted.writableAddress()) : null;
+        NodeProbe primary = reachablePrimary();
         Map<Promise, UnkeptReason> unkeptByPrimary = primary == null ? null : primary.unkeptPromises();
         if (primary != null && unkeptByPrimary != null) {
             unkeptPromises = new EnumMap<>(Promise.class);
@@ -185,9 +189,8 @@ final class ShardTracker {
 
     /** Whether the primary is missing, unreachable or demoted, or a caller has reported a problem with it. */
     boolean isFailoverSuspected() {
-        NodeAddress primary = accepted.writableAddress();
-        NodeProbe probe = primary == null ? null : members.get(primary);
-        return probe == null || probe.isSuspected() || !probe.state().isReachablePrimary();
+        NodeProbe primary = reachablePrimary();
+        return primary == null || primary.isSuspected();
     }
 
     /**
@@ -223,7 +226,7 @@ final class ShardTracker {
             decision = new PrimaryDecision(before.asDemoted(), null, false);
         }
         accepted = decision.accepted();
-        NodeProbe primary = hasReachablePrimary() ? members.get(accepted.writableAddress()) : null;
+        NodeProbe primary = reachablePrimary();
         if (primary != null) {
             ReplicationInfo info = primary.info();
             primaryRunId = primary.runId();
@@ -346,12 +349,9 @@ final class ShardTracker {
         if (before.primary() == null && accepted.primary() == null && nowNanos - startedAtNanos < STARTUP_GRACE_NANOS) {
             return;
         }
-        NodeProbe probe = accepted.primary() == null ? null : members.get(accepted.primary());
-        boolean reachable =
-                !accepted.demoted() && probe != null && probe.state().isReachablePrimary();
         long lastReachableNanos = before.primary() == null ? startedAtNanos : before.verifiedAtNanos();
         OutageLogPolicy.Line line =
-                outageLog.update(reachable, lastReachableNanos, () -> describeOutage(probe), nowNanos);
+                outageLog.update(hasReachablePrimary(), lastReachableNanos, this::describeOutage, nowNanos);
         if (line != null && line.warning()) {
             LOG.warn("Shard {} {}", name, line.text());
         } else if (line != null) {
@@ -360,7 +360,7 @@ final class ShardTracker {
     }
 
     /** Why there is no primary that answers, in words that follow the shard's name. */
-    private String describeOutage(@Nullable NodeProbe primary) {
+    private String describeOutage() {
         if (accepted.primary() == null) {
             return "has no primary yet, so its commands are waiting. "
                     + diagnosis.get().toException().getMessage();
@@ -370,6 +370,7 @@ final class ShardTracker {
             return "has no primary: " + accepted.primary() + " " + demotionReason() + noSuccessor
                     + ", so the shard's commands are waiting";
         }
+        NodeProbe primary = members.get(accepted.primary());
         Problem problem = primary == null ? null : primary.problem();
         String reason = problem == null ? "the node is no longer monitored" : problem.text();
         return "cannot reach its primary " + accepted.primary() + ": " + reason + noSuccessor;
@@ -434,8 +435,7 @@ final class ShardTracker {
     }
 
     Shard toShard(List<SlotRange> slots) {
-        NodeAddress primary = accepted.writableAddress();
-        NodeProbe probe = primary == null ? null : members.get(primary);
+        NodeProbe probe = members.get(accepted.writableAddress());
         // One process may be listed under a host name and an IP address. It must count as only one copy of the data.
         Set<String> seenRunIds = new HashSet<>();
         Node primaryNode = probe == null ? null : probe.node();

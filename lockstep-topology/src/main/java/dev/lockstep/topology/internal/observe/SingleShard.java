@@ -228,8 +228,7 @@ final class SingleShard implements Shards {
                 .mapToLong(probe -> tracker.outageIntervalNanos(probe, nowNanos))
                 .min()
                 .orElse(0);
-        return Math.min(
-                MAX_SENTINEL_OUTAGE_POLL_NANOS, Math.max(MIN_SENTINEL_OUTAGE_POLL_NANOS, 2 * nodeIntervalNanos));
+        return Math.clamp(2 * nodeIntervalNanos, MIN_SENTINEL_OUTAGE_POLL_NANOS, MAX_SENTINEL_OUTAGE_POLL_NANOS);
     }
 
     /** Whether a data node of another Sentinel group has taken this address. */

@@ -34,12 +34,8 @@ public final class TopologyMonitor implements AutoCloseable {
      * Watches a deployment that need not be there yet, as {@link TopologyWatcher#openLater} does.
      *
      * @param reports takes each answer of a data node, on the monitor's thread; must not block
+     * @param dataListener takes each primary's key counts; null not to poll them
      */
-    public TopologyWatcher watch(Deployment deployment, Consumer<NodeReport> reports) {
-        return watch(deployment, reports, null);
-    }
-
-    /** As {@link #watch(Deployment, Consumer)}, and also polls each primary's key counts. */
     public TopologyWatcher watch(
             Deployment deployment, Consumer<NodeReport> reports, @Nullable DataListener dataListener) {
         PollSchedule schedule =

@@ -196,17 +196,11 @@ public final class TopologyTracker {
     }
 
     private @Nullable Node find(NodeAddress address) {
-        for (Shard shard : current.shards()) {
-            if (shard.primary() != null && shard.primary().address().equals(address)) {
-                return shard.primary();
-            }
-            for (Node replica : shard.replicas()) {
-                if (replica.address().equals(address)) {
-                    return replica;
-                }
-            }
-        }
-        return null;
+        return current.shards().stream()
+                .flatMap(Shard::nodes)
+                .filter(node -> node.address().equals(address))
+                .findFirst()
+                .orElse(null);
     }
 
     /**
@@ -286,20 +280,21 @@ public final class TopologyTracker {
             listener.onUnverified(shards.diagnosis());
             return;
         }
-        boolean changed = !newStructure.equals(structure)
-                || !unkept.equals(before.unkeptPromiseMessages())
-                || !Objects.equals(isolatedPrimary, shards.isolatedPrimary());
+        NodeAddress isolated = shards.isolatedPrimary();
+        boolean changed = !newStructure.equals(structure);
         if (!unkept.equals(before.unkeptPromiseMessages())) {
+            changed = true;
             LOG.debug("Guarantees unavailable on {}: {}", context.deployment(), unkept.isEmpty() ? "none" : unkept);
         }
-        if (!Objects.equals(isolatedPrimary, shards.isolatedPrimary())) {
-            if (shards.isolatedPrimary() == null) {
+        if (!Objects.equals(isolatedPrimary, isolated)) {
+            changed = true;
+            if (isolated == null) {
                 LOG.debug("Primary {} is no longer considered isolated", isolatedPrimary);
             } else {
-                LOG.debug("Primary {} appears isolated from its sentinels and replicas", shards.isolatedPrimary());
+                LOG.debug("Primary {} appears isolated from its sentinels and replicas", isolated);
             }
         }
-        isolatedPrimary = shards.isolatedPrimary();
+        isolatedPrimary = isolated;
         Topology after = Topology.withMessages(before.version() + (changed ? 1 : 0), latestShards, unkept, denied);
         current = after;
         structure = newStructure;

@@ -64,12 +64,6 @@ public final class ClientPollSchedule implements PollSchedule {
                 nextPollNanos(nowNanos, intervalUnlessIdleNanos(DEFAULT_INTERVAL_NANOS)));
     }
 
-    /** Ignores {@code poll}: this schedule sends polls only in full cycles. */
-    @Override
-    public long schedulePoll(long dueNanos, LongUnaryOperator poll) {
-        return dueNanos;
-    }
-
     @Override
     public long nextPollNanos(long lastPollNanos, long intervalNanos) {
         return lastPollNanos - Math.floorMod(lastPollNanos - startedAtNanos, intervalNanos) + intervalNanos;

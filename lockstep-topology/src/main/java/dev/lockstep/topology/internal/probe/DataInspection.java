@@ -8,15 +8,12 @@ import dev.lockstep.topology.internal.CutOverMarks;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.Keyspace;
-import dev.lockstep.topology.internal.StallAwareTimeout;
-import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.ValueListOutput;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,38 +30,24 @@ public record DataInspection(@Nullable String runId, long keyCount, Duration dat
 
     /** Asks on a connection of its own, and changes nothing. */
     public static CompletableFuture<DataInspection> of(NodeAddress address, ProbeContext context) {
-        return context.dialer()
-                .connect(address)
-                .toCompletableFuture()
-                .thenCompose(connection -> inspect(connection, context));
+        int database = context.deployment().database();
+        return context.queryOnNewConnection(address, commands -> inspect(commands, database));
     }
 
     private static CompletableFuture<DataInspection> inspect(
-            StatefulRedisConnection<String, String> connection, ProbeContext context) {
-        RedisAsyncCommands<String, String> commands = connection.async();
-        CompletableFuture<DataInspection> inspection = ErrorReplies.nullIfUnavailable(dispatchForText(commands, "INFO"))
-                .thenCompose(text -> {
-                    InfoText info = new InfoText(text == null ? "" : text);
-                    String runId = info.field("run_id");
-                    long keyCount = Keyspace.totalKeys(Keyspace.of(info));
-                    long uptime = info.number("uptime_in_seconds", 0);
-                    if (keyCount == 0) {
-                        return CompletableFuture.completedFuture(
-                                new DataInspection(runId, 0, Duration.ZERO, List.of()));
-                    }
-                    return longestIdleSeconds(commands)
-                            .thenApply(idle -> Duration.ofSeconds(idle == UNKNOWN ? uptime : Math.min(idle, uptime)))
-                            .thenCompose(age -> readMarks(
-                                            commands, context.deployment().database())
-                                    .thenApply(marks -> new DataInspection(runId, keyCount, age, marks)));
-                });
-        StallAwareTimeout.start(
-                inspection,
-                context.connectTimeoutNanos(),
-                StallAwareTimeout.schedulerOf(context.client().eventLoopOf(connection)),
-                () -> inspection.completeExceptionally(new TimeoutException()));
-        return inspection.whenComplete((_, _) -> {
-            var _ = connection.closeAsync();
+            RedisAsyncCommands<String, String> commands, int database) {
+        return ErrorReplies.nullIfUnavailable(dispatchForText(commands, "INFO")).thenCompose(text -> {
+            InfoText info = new InfoText(text == null ? "" : text);
+            String runId = info.field("run_id");
+            long keyCount = Keyspace.totalKeys(Keyspace.of(info));
+            long uptime = info.number("uptime_in_seconds", 0);
+            if (keyCount == 0) {
+                return CompletableFuture.completedFuture(new DataInspection(runId, 0, Duration.ZERO, List.of()));
+            }
+            return longestIdleSeconds(commands)
+                    .thenApply(idle -> Duration.ofSeconds(idle == UNKNOWN ? uptime : Math.min(idle, uptime)))
+                    .thenCompose(age -> readMarks(commands, database)
+                            .thenApply(marks -> new DataInspection(runId, keyCount, age, marks)));
         });
     }
 

@@ -34,11 +34,6 @@ public interface PollSchedule {
         }
 
         @Override
-        public long schedulePoll(long dueNanos, LongUnaryOperator poll) {
-            return dueNanos;
-        }
-
-        @Override
         public long nextPollNanos(long lastPollNanos, long intervalNanos) {
             return lastPollNanos + intervalNanos;
         }
@@ -69,7 +64,9 @@ public interface PollSchedule {
      * @param poll takes the current time, sends the poll if it is due, and returns the time at which the probe next needs a full cycle
      * @return {@code dueNanos} to request a full cycle at that time, or {@code Long.MAX_VALUE} if the schedule will run {@code poll}
      */
-    long schedulePoll(long dueNanos, LongUnaryOperator poll);
+    default long schedulePoll(long dueNanos, LongUnaryOperator poll) {
+        return dueNanos;
+    }
 
     /** When the next poll is due. */
     long nextPollNanos(long lastPollNanos, long intervalNanos);

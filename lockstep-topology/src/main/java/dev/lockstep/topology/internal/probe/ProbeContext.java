@@ -3,10 +3,15 @@ package dev.lockstep.topology.internal.probe;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.StallAwareTimeout;
 import dev.lockstep.topology.internal.connect.AsyncClient;
 import dev.lockstep.topology.internal.connect.Dialer;
 import dev.lockstep.topology.internal.decide.WatcherPurpose;
+import io.lettuce.core.api.async.RedisAsyncCommands;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +45,22 @@ public record ProbeContext(
     /** Translates an address that servers announce, and resolves it to the node's canonical address. */
     NodeAddress toReachableAddress(NodeAddress announced) {
         return aliases.canonical(deployment.addressTranslation().apply(announced));
+    }
+
+    /** Runs a query on a new connection to a data node, within the connect timeout, and then closes that connection. */
+    public <T> CompletableFuture<T> queryOnNewConnection(
+            NodeAddress address, Function<RedisAsyncCommands<String, String>, CompletableFuture<T>> query) {
+        return dialer.connect(address).thenCompose(connection -> {
+            CompletableFuture<T> reply = query.apply(connection.async());
+            StallAwareTimeout.start(
+                    reply,
+                    connectTimeoutNanos(),
+                    StallAwareTimeout.schedulerOf(client.eventLoopOf(connection)),
+                    () -> reply.completeExceptionally(new TimeoutException()));
+            return reply.whenComplete((_, _) -> {
+                var _ = connection.closeAsync();
+            });
+        });
     }
 
     long socketTimeoutNanos() {

@@ -188,8 +188,6 @@ final class ClusterSwitchover {
         if (!isReversal) {
             // Checks that the target's users and settings would let applications log in and write.
             new SuccessorCheck(context).check(oldPrimary, List.of(target), members.size() - 1);
-        }
-        if (!isReversal) {
             checkAtomicMigrations(oldPrimary); // first, so that checkSlots sees the result of one that has just ended
         }
         checkSlots(oldPrimary, target);

@@ -43,7 +43,7 @@ public final class SwitchoverContext implements AutoCloseable {
     private volatile boolean cancelRequested;
     private boolean cancellationDisabled;
 
-    private SwitchoverContext(
+    public SwitchoverContext(
             TopologyWatcher watcher,
             AdminConnections connections,
             LongSupplier clock,
@@ -63,24 +63,16 @@ public final class SwitchoverContext implements AutoCloseable {
      *
      * @param target the replica to promote; null to have one chosen
      */
-    public static Switchover run(
-            TopologyWatcher watcher,
-            AdminConnections connections,
-            LongSupplier clock,
-            @Nullable NodeAddress target,
-            Set<Switchover.Option> options,
-            Consumer<String> progress,
-            Consumer<String> warnings) {
-        SwitchoverContext context = new SwitchoverContext(watcher, connections, clock, options, progress, warnings);
+    public Switchover run(@Nullable NodeAddress target) {
         CompletableFuture<Switchover> result = new CompletableFuture<>();
-        Thread.ofPlatform().name("lockstep-switchover").start(() -> context.complete(result, target));
+        Thread.ofPlatform().name("lockstep-switchover").start(() -> complete(result, target));
         boolean interrupted = false;
         while (true) {
             try {
                 return result.get();
             } catch (InterruptedException _) {
                 interrupted = true;
-                context.cancelRequested = true;
+                cancelRequested = true;
             } catch (ExecutionException e) {
                 throw e.getCause() instanceof SwitchoverException known
                         ? SwitchoverErrors.withCallerStack(known)

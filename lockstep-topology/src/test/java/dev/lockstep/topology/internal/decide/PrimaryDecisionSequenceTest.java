@@ -187,9 +187,10 @@ class PrimaryDecisionSequenceTest {
             NodeState before = server.sight;
             if (!server.answers) {
                 server.sight = before == null
-                        ? new NodeState(server.address, null, false, 0, 0)
+                        ? new NodeState(server.address, null, null, false, 0, 0)
                         : new NodeState(
                                 server.address,
+                                before.role(),
                                 before.info(),
                                 false,
                                 before.polledAtNanos(),
@@ -201,7 +202,8 @@ class PrimaryDecisionSequenceTest {
             histories.learn(info);
             boolean same =
                     before != null && before.hasPrimaryRole() && server.replicationId.equals(before.replicationId());
-            server.sight = new NodeState(server.address, info, true, now - 1, same ? before.primarySinceNanos() : now);
+            server.sight = new NodeState(
+                    server.address, info.role(), info, true, now - 1, same ? before.primarySinceNanos() : now);
         }
 
         void calm() {
@@ -226,7 +228,8 @@ class PrimaryDecisionSequenceTest {
                     heard.add(words.get(i));
                 }
             }
-            return new ShardObservations(sights, heard, SENTINELS, sights.size() == NODES, histories);
+            return new ShardObservations(
+                    sights, heard, SENTINELS, false, sights.size() == NODES, histories, false, false, false);
         }
     }
 }

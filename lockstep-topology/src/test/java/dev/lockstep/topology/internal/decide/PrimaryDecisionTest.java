@@ -541,7 +541,7 @@ public class PrimaryDecisionTest {
                 histories.learn(node.info());
             }
         }
-        return new ShardObservations(nodes, words, known, settled, histories);
+        return new ShardObservations(nodes, words, known, false, settled, histories, false, false, false);
     }
 
     private void says(NodeAddress primary, long epoch) {
@@ -586,7 +586,7 @@ public class PrimaryDecisionTest {
     }
 
     static NodeState sight(NodeAddress node, ReplicationInfo info, boolean reachable, long askedAt, long since) {
-        return new NodeState(node, info, reachable, askedAt, since);
+        return new NodeState(node, info == null ? null : info.role(), info, reachable, askedAt, since);
     }
 
     public static ReplicationInfo info(

@@ -22,7 +22,8 @@ class StalePrimaryTest {
         histories.continues("last", "before-the-failover", 100);
         ReplicationInfo info =
                 ReplicationInfo.parse("role:master\r\nmaster_replid:" + replicationId + "\r\nmaster_repl_offset:0");
-        Map<NodeAddress, NodeState> nodes = Map.of(address, new NodeState(address, info, true, nowNanos, nowNanos));
+        Map<NodeAddress, NodeState> nodes =
+                Map.of(address, new NodeState(address, info.role(), info, true, nowNanos, nowNanos));
 
         PrimaryDecision decision = PrimaryDecision.of(
                 new AcceptedPrimary(address, false, "last", 0, 0, Set.of()),

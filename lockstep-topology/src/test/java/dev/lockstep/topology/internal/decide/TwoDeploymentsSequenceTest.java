@@ -174,13 +174,15 @@ class TwoDeploymentsSequenceTest {
                         Role.PRIMARY, servers.name + servers.epoch, servers.name + (servers.epoch - 1), 100, null);
                 histories.learn(info);
                 NodeAddress primary = servers.address(servers.primary);
-                nodes.put(primary, new NodeState(primary, info, true, nowNanos, nowNanos));
+                nodes.put(primary, new NodeState(primary, info.role(), info, true, nowNanos, nowNanos));
                 if (!selector.strays().contains(answer.address)) {
                     named.add(report(answer).namedPrimary());
                 }
             }
             accepted = PrimaryDecision.of(
-                            accepted, new ShardObservations(nodes, named, SIZE, true, histories), nowNanos)
+                            accepted,
+                            new ShardObservations(nodes, named, SIZE, false, true, histories, false, false, false),
+                            nowNanos)
                     .accepted();
             return accepted;
         }

@@ -27,7 +27,7 @@ class UnrelatedSeedDetectorTest {
                 "master_replid:" + replicationId,
                 "slave_repl_offset:1",
                 "master_repl_offset:1"));
-        return new NodeState(new NodeAddress(host, 6379), info, true, polledAtNanos, 0);
+        return new NodeState(new NodeAddress(host, 6379), info.role(), info, true, polledAtNanos, 0);
     }
 
     private static NodeState primary(long polledAtNanos) {
