@@ -42,7 +42,7 @@ public final class Consistency {
      * @param bound more than zero. If it is shorter than a network round trip, every read has to ask the primary first
      */
     public static Consistency boundedStaleness(Duration bound) {
-        if (bound.isNegative() || bound.isZero()) {
+        if (!bound.isPositive()) {
             throw new IllegalArgumentException("The duration of boundedStaleness must be positive, but was "
                     + bound.toMillis() + " ms. To read the latest data, use Consistency.primary()");
         }

@@ -53,7 +53,7 @@ public final class Durability {
      * as well, and is the only limit by default.
      */
     public Durability within(Duration time) {
-        if (time.isNegative() || time.isZero()) {
+        if (!time.isPositive()) {
             throw new IllegalArgumentException(
                     "The durability timeout must be positive, but was " + time.toMillis() + " ms");
         }

@@ -77,7 +77,7 @@ public final class Lockstep implements AutoCloseable {
         return new Builder(deployment);
     }
 
-    private Lockstep(Builder builder) {
+    private Lockstep(Builder builder, boolean awaitPrimary) {
         events = new EventPublisher(builder.listeners);
         stats = new LockstepStats(events.counters());
         Limits limits = new Limits(
@@ -95,7 +95,7 @@ public final class Lockstep implements AutoCloseable {
                 builder.deployment,
                 builder.resources,
                 builder.protocol,
-                !builder.connectLater,
+                awaitPrimary,
                 events,
                 environment -> new ClientCore(
                         environment,
@@ -359,7 +359,6 @@ public final class Lockstep implements AutoCloseable {
         private Duration maxReplicaWait = Duration.ofMillis(500);
         private @Nullable ClientResources resources;
         private ProtocolVersion protocol = ProtocolVersion.RESP3;
-        private boolean connectLater;
 
         private Builder(Deployment deployment) {
             this.deployment = deployment;
@@ -388,7 +387,7 @@ public final class Lockstep implements AutoCloseable {
          * fast, such as a rate limiter's. The longest matching prefix counts. Exclusive connections keep their timeout.
          */
         public Builder keyTimeout(String prefix, Duration timeout) {
-            if (timeout.isNegative() || timeout.isZero()) {
+            if (!timeout.isPositive()) {
                 throw new IllegalArgumentException("The timeout for the key prefix '" + prefix
                         + "' must be positive, but was " + timeout.toMillis() + " ms");
             }
@@ -411,7 +410,7 @@ public final class Lockstep implements AutoCloseable {
          * if none can come. The deployment's {@code timeout} takes precedence, and so does {@link #waitForFailover}. Default: none.
          */
         public Builder timeoutWithoutFailover(Duration timeout) {
-            if (timeout.isNegative() || timeout.isZero()) {
+            if (!timeout.isPositive()) {
                 throw new IllegalArgumentException(
                         "timeoutWithoutFailover must be positive, but was " + timeout.toMillis() + " ms");
             }
@@ -511,8 +510,7 @@ public final class Lockstep implements AutoCloseable {
          * @throws TopologyException if there is no primary. The message says what Lockstep found instead
          */
         public Lockstep connect() {
-            connectLater = false;
-            return new Lockstep(this);
+            return new Lockstep(this, /* awaitPrimary= */ true);
         }
 
         /**
@@ -520,8 +518,7 @@ public final class Lockstep implements AutoCloseable {
          * primary within their timeout. If a call times out, its exception says why there was no primary.
          */
         public Lockstep connectLater() {
-            connectLater = true;
-            return new Lockstep(this);
+            return new Lockstep(this, /* awaitPrimary= */ false);
         }
 
         private static long atLeastOne(String name, long value) {

@@ -29,7 +29,7 @@ public record CallPolicy(
     }
 
     public CallPolicy withTimeout(Duration value) {
-        if (value.isNegative() || value.isZero()) {
+        if (!value.isPositive()) {
             throw new IllegalArgumentException(
                     "The call timeout must be positive, but was " + value.toMillis() + " ms");
         }

@@ -9,7 +9,6 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -95,64 +94,49 @@ public enum MergeStrategy implements SplitCommand.ReplyMerger {
         }
     };
 
-    private static final Map<String, MergeStrategy> MULTI_KEY_COMMANDS = Map.ofEntries(
-            Map.entry("MGET", VALUES),
-            Map.entry("JSON.MGET", VALUES),
-            Map.entry("MSET", FIRST),
-            Map.entry("MSETEX", FIRST),
-            Map.entry("JSON.MSET", FIRST),
-            Map.entry("DEL", SUM),
-            Map.entry("UNLINK", SUM),
-            Map.entry("EXISTS", SUM),
-            Map.entry("TOUCH", SUM));
-
-    private static final Map<String, MergeStrategy> ALL_SHARD_COMMANDS = Map.ofEntries(
-            Map.entry("DBSIZE", SUM),
-            Map.entry("KEYS", STRINGS),
-            Map.entry("FLUSHALL", FIRST),
-            Map.entry("FLUSHDB", FIRST),
-            Map.entry("SCRIPT LOAD", FIRST),
-            Map.entry("SCRIPT FLUSH", FIRST),
-            Map.entry("SCRIPT KILL", KILLED),
-            Map.entry("FUNCTION KILL", KILLED),
-            Map.entry("SCRIPT EXISTS", ALL_TRUE),
-            Map.entry("FUNCTION LOAD", FIRST),
-            Map.entry("FUNCTION DELETE", FIRST),
-            Map.entry("FUNCTION FLUSH", FIRST),
-            Map.entry("FUNCTION RESTORE", FIRST),
-            Map.entry("CONFIG SET", FIRST),
-            Map.entry("CONFIG RESETSTAT", FIRST),
-            Map.entry("CONFIG REWRITE", FIRST));
-
     /** The strategy for a command whose keys belong to several slots; null if it cannot be split. */
     public static @Nullable MergeStrategy forMultiKey(ProtocolKeyword type) {
-        return MULTI_KEY_COMMANDS.get(CommandNames.of(type));
+        return switch (CommandNames.of(type)) {
+            case "MGET", "JSON.MGET" -> VALUES;
+            case "MSET", "MSETEX", "JSON.MSET" -> FIRST;
+            case "DEL", "UNLINK", "EXISTS", "TOUCH" -> SUM;
+            default -> null;
+        };
     }
 
     /** The strategy for a keyless command that must run on every shard; null if one shard is enough. */
     public static @Nullable MergeStrategy forAllShards(ProtocolKeyword type, List<ByteBuffer> arguments) {
         String name = CommandNames.of(type);
-        MergeStrategy strategy = ALL_SHARD_COMMANDS.get(name);
+        MergeStrategy strategy = forAllShards(name);
         if (strategy != null || arguments.isEmpty()) {
             return strategy;
         }
         String subcommand = StandardCharsets.ISO_8859_1
                 .decode(arguments.getFirst().duplicate())
                 .toString();
-        return ALL_SHARD_COMMANDS.get(name + " " + subcommand.toUpperCase(Locale.ROOT));
+        return forAllShards(name + " " + subcommand.toUpperCase(Locale.ROOT));
     }
 
-    private static void writeStrings(List<@Nullable ByteBuffer> strings, CommandOutput<?, ?, ?> target) {
-        target.multi(strings.size());
-        for (ByteBuffer string : strings) {
-            writeString(string, target);
-            target.complete(1);
-        }
-        target.complete(0);
+    private static @Nullable MergeStrategy forAllShards(String command) {
+        return switch (command) {
+            case "DBSIZE" -> SUM;
+            case "KEYS" -> STRINGS;
+            case "SCRIPT KILL", "FUNCTION KILL" -> KILLED;
+            case "SCRIPT EXISTS" -> ALL_TRUE;
+            case "FLUSHALL", "FLUSHDB", "SCRIPT LOAD", "SCRIPT FLUSH" -> FIRST;
+            case "FUNCTION LOAD", "FUNCTION DELETE", "FUNCTION FLUSH", "FUNCTION RESTORE" -> FIRST;
+            case "CONFIG SET", "CONFIG RESETSTAT", "CONFIG REWRITE" -> FIRST;
+            default -> null;
+        };
     }
 
     @SuppressWarnings("NullAway") // Lettuce's outputs take null for a nil reply
-    private static void writeString(@Nullable ByteBuffer string, CommandOutput<?, ?, ?> target) {
-        target.set(string == null ? null : string.duplicate());
+    private static void writeStrings(List<@Nullable ByteBuffer> strings, CommandOutput<?, ?, ?> target) {
+        target.multi(strings.size());
+        for (ByteBuffer string : strings) {
+            target.set(string == null ? null : string.duplicate());
+            target.complete(1);
+        }
+        target.complete(0);
     }
 }

@@ -52,9 +52,7 @@ public final class BlockTime {
         }
         try {
             double time = Double.parseDouble(arguments.get(index));
-            return time == 0
-                    ? FOREVER_NANOS
-                    : (long) Math.max(0, Math.min((double) FOREVER_NANOS, time * (double) unit.toNanos(1)));
+            return time == 0 ? FOREVER_NANOS : Math.clamp((long) (time * (double) unit.toNanos(1)), 0, FOREVER_NANOS);
         } catch (NumberFormatException _) {
             return 0;
         }

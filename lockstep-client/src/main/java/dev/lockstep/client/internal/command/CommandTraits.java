@@ -159,9 +159,7 @@ public record CommandTraits(
     }
 
     private static void addRefused(Access access, String reason, String names) {
-        for (String name : names.split(" ", -1)) {
-            BY_NAME.put(name, new CommandTraits(access, false, reason));
-        }
+        register(new CommandTraits(access, /* singleKey= */ false, reason), names);
     }
 
     /** The traits of a command. An unknown command counts as a write that is never repeated. */

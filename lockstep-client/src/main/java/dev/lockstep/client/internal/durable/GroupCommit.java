@@ -159,15 +159,15 @@ public final class GroupCommit {
         return group.position != null && lineage != null && !lineage.contains(group.position);
     }
 
-    /** Checks the waiting writes again, after a replica's offset or the set of replicas has changed. */
+    /**
+     * Delivers the replies of the groups that enough replicas have reached, and polls the replicas that are still behind. Call it after a
+     * replica's offset or the set of replicas has changed.
+     */
     public void confirmWrites() {
-        if (hasWaitingWrites) {
-            confirmWrites(replicas.get());
+        if (!hasWaitingWrites) {
+            return;
         }
-    }
-
-    /** Delivers the replies of the groups that enough replicas have reached, and polls the replicas that are still behind. */
-    private void confirmWrites(List<ReplicaRouter.ReplicaStatus> statuses) {
+        List<ReplicaRouter.ReplicaStatus> statuses = replicas.get();
         List<Group> confirmed = new ArrayList<>();
         long targetOffset;
         synchronized (this) {

@@ -53,16 +53,6 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
     public static <K, V> Facade<K, V> over(
             Dispatcher dispatcher,
             RedisCodec<K, V> codec,
-            Duration timeout,
-            ClientOptions options,
-            ClientResources resources) {
-        return over(dispatcher, codec, timeout::toNanos, options, resources);
-    }
-
-    /** The same for a timeout that may change. */
-    public static <K, V> Facade<K, V> over(
-            Dispatcher dispatcher,
-            RedisCodec<K, V> codec,
             CallTimeout timeout,
             ClientOptions options,
             ClientResources resources) {

@@ -8,7 +8,6 @@ import dev.lockstep.topology.internal.connect.LentClient;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.StatefulRedisConnectionImpl;
-import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.ByteArrayCodec;
 import io.lettuce.core.protocol.DefaultEndpoint;
 import io.lettuce.core.resource.ClientResources;
@@ -46,12 +45,8 @@ public final class NodeClient implements AutoCloseable {
     public CompletionStage<NodeConnection> connect(RedisURI uri) {
         return NameResolver.connectToAnyAddress(
                 new NodeAddress(uri.getHost(), uri.getPort()),
-                () -> client.connectAsync(ByteArrayCodec.INSTANCE, uri).thenApply(NodeClient::connection),
+                () -> client.connectAsync(ByteArrayCodec.INSTANCE, uri).thenApply(NodeConnection.class::cast),
                 failure -> ErrorReplies.of(failure) == null);
-    }
-
-    private static NodeConnection connection(StatefulRedisConnection<byte[], byte[]> connection) {
-        return (NodeConnection) connection;
     }
 
     /** Closes the remaining connections without waiting for replies. */

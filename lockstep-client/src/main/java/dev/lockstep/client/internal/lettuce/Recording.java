@@ -206,15 +206,14 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         return !hasContent || hasError();
     }
 
-    /** Whether the reply's first string equals the text. */
-    public boolean startsWith(String text) {
-        List<@Nullable ByteBuffer> strings = strings();
-        ByteBuffer first = strings.isEmpty() ? null : strings.getFirst();
-        return first != null
-                && StandardCharsets.ISO_8859_1
-                        .decode(first.duplicate())
-                        .toString()
-                        .equals(text);
+    /** The reply's first string, with one character for each byte; null if it has none, or a nil comes first. */
+    public @Nullable String firstString() {
+        for (Event event : events) {
+            if (event instanceof BulkString text) {
+                return text.content == null ? null : new String(text.content, StandardCharsets.ISO_8859_1);
+            }
+        }
+        return null;
     }
 
     /** Whether the reply contains a nil, as that of MGET does for a missing key. */

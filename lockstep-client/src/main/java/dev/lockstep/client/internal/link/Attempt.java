@@ -207,7 +207,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
             // An empty or zero reply, an MGET with a nil element, or what TYPE and BITPOS return for a missing key.
             return recording.isBare()
                     || (hasType(CommandType.MGET) && recording.hasGap())
-                    || (hasType(CommandType.TYPE) && recording.startsWith("none"))
+                    || (hasType(CommandType.TYPE) && "none".equals(recording.firstString()))
                     || (hasType(CommandType.BITPOS) && recording.numbers().contains(-1L));
         }
         @Nullable Object value = output.get();
@@ -227,14 +227,10 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
     }
 
     /** Detaches the attempt from its call, so that a late reply is discarded. */
+    @SuppressWarnings("unchecked")
     void abandon() {
         completed = true;
-        output = discardingOutput();
-    }
-
-    @SuppressWarnings("unchecked")
-    private static CommandOutput<Object, Object, Object> discardingOutput() {
-        return (CommandOutput<Object, Object, Object>) (CommandOutput<?, ?, ?>) new Recording();
+        output = (CommandOutput<Object, Object, Object>) (CommandOutput<?, ?, ?>) new Recording();
     }
 
     @Override

@@ -9,7 +9,6 @@ import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.PollBudget;
 import dev.lockstep.topology.internal.StallAwareTimeout;
 import io.lettuce.core.RedisLoadingException;
-import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandType;
 import java.nio.ByteBuffer;
@@ -138,7 +137,7 @@ public final class LinkOpener {
             Command<byte[], byte[], String> command) {
         String serverId = verifyOrThrow(handshake, verifier);
         Connection connection = handshake.connection();
-        return withConnectTimeout(connection, send(connection, command))
+        return withConnectTimeout(connection, connection.query(command))
                 .thenApply(_ -> startLink(handshake, serverId, handler));
     }
 
@@ -154,7 +153,7 @@ public final class LinkOpener {
     }
 
     private CompletionStage<Handshake> performHandshake(NodeAddress address, Connection connection) {
-        var loaded = send(connection, InternalCommands.text(CommandType.PING)); // fails while the server loads its data
+        var loaded = connection.query(InternalCommands.text(CommandType.PING)); // fails while the server loads its data
         // Some proxies close the connection at an unknown command, so they get only the PING.
         if (!environment.topology().supportsHandshake()) {
             return withConnectTimeout(
@@ -175,23 +174,25 @@ public final class LinkOpener {
                 .getNow(false);
     }
 
+    /** Yields null if the endpoint does not offer the section to this user. */
+    private static CompletableFuture<@Nullable String> fetchInfo(Connection connection, String section) {
+        return ErrorReplies.nullIfUnavailable(connection.query(InternalCommands.text(CommandType.INFO, section)));
+    }
+
     private static CompletableFuture<?> checkLoadedViaInfo(Connection connection) {
-        return ErrorReplies.nullIfUnavailable(send(connection, InternalCommands.text(CommandType.INFO, "persistence")))
-                .thenAccept(info -> {
-                    if (info != null && new InfoText(info).number("loading", 0) != 0) {
-                        throw new RedisLoadingException("LOADING the server is loading its data");
-                    }
-                });
+        return fetchInfo(connection, "persistence").thenAccept(info -> {
+            if (info != null && new InfoText(info).number("loading", 0) != 0) {
+                throw new RedisLoadingException("LOADING the server is loading its data");
+            }
+        });
     }
 
     /** @param loaded the loading check, sent first, since a server's replication state is valid only once it has loaded its data */
     private CompletableFuture<Handshake> identify(
             NodeAddress address, Connection connection, CompletableFuture<?> loaded) {
-        var id = ErrorReplies.nullIfUnavailable(send(connection, InternalCommands.number(CommandType.CLIENT, "ID")));
-        var server =
-                ErrorReplies.nullIfUnavailable(send(connection, InternalCommands.text(CommandType.INFO, "server")));
-        var replication = ErrorReplies.nullIfUnavailable(
-                send(connection, InternalCommands.text(CommandType.INFO, "replication")));
+        var id = ErrorReplies.nullIfUnavailable(connection.query(InternalCommands.number(CommandType.CLIENT, "ID")));
+        var server = fetchInfo(connection, "server");
+        var replication = fetchInfo(connection, "replication");
         return CompletableFuture.allOf(loaded, id, server, replication).thenCompose(_ -> {
             ReachedServer reachedServer = ReachedServer.of(address, server.join(), replication.join())
                     .asSeenIn(environment.topology().current());
@@ -214,17 +215,12 @@ public final class LinkOpener {
         if (reachedServer.standing().info() != null) {
             return CompletableFuture.completedFuture(null);
         }
-        return send(connection, InternalCommands.text(CommandType.CLIENT, "INFO"))
+        return connection
+                .query(InternalCommands.text(CommandType.CLIENT, "INFO"))
                 .handle((line, _) -> {
                     Matcher peer = PEER.matcher(line == null ? "" : line);
                     return peer.find() ? peer.group(1) : null;
                 });
-    }
-
-    private static <T> CompletableFuture<T> send(Connection connection, Command<byte[], byte[], T> command) {
-        AsyncCommand<byte[], byte[], T> reply = new AsyncCommand<>(command);
-        connection.write(reply);
-        return reply;
     }
 
     /** Closes the connection if the step fails, or if the server does not answer within the connect timeout. */

@@ -19,33 +19,28 @@ final class Outbox {
     private final AtomicReference<@Nullable Object> head = new AtomicReference<>();
 
     /** Appends the attempt; false if the outbox is closed. An attempt may be added only once. */
-    @SuppressWarnings("ReferenceEquality") // the end mark is one object
     boolean add(Attempt attempt) {
-        Object oldHead;
-        do {
-            oldHead = head.get();
-            if (oldHead == CLOSED) {
-                return false;
-            }
-            attempt.previous = (Attempt) oldHead;
-        } while (!head.compareAndSet(oldHead, attempt));
-        return true;
+        return push(attempt, attempt);
     }
 
     /** Appends one or more attempts in order, with nothing between them. False if the outbox is closed, and has taken none. */
-    @SuppressWarnings("ReferenceEquality") // the end mark is one object
     boolean addAll(List<Attempt> attempts) {
         for (int i = 1; i < attempts.size(); i++) {
             attempts.get(i).previous = attempts.get(i - 1);
         }
+        return push(attempts.getFirst(), attempts.getLast());
+    }
+
+    @SuppressWarnings("ReferenceEquality") // the end mark is one object
+    private boolean push(Attempt first, Attempt last) {
         Object oldHead;
         do {
             oldHead = head.get();
             if (oldHead == CLOSED) {
                 return false;
             }
-            attempts.getFirst().previous = (Attempt) oldHead;
-        } while (!head.compareAndSet(oldHead, attempts.getLast()));
+            first.previous = (Attempt) oldHead;
+        } while (!head.compareAndSet(oldHead, last));
         return true;
     }
 

@@ -19,11 +19,13 @@ import io.lettuce.core.protocol.RedisCommand;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
@@ -130,26 +132,21 @@ public final class ClusterDispatcher {
         return slots;
     }
 
-    public static RefusedException crossSlotException(ProtocolKeyword type, Iterable<Integer> slots) {
-        List<Integer> slotList = new ArrayList<>();
-        slots.forEach(slotList::add);
+    public static RefusedException crossSlotException(ProtocolKeyword type, Set<Integer> slots) {
         return RefusedException.acrossSlots(type + " was not sent: its keys belong to different slots ("
-                + slotList.stream()
-                        .limit(MAX_LISTED_IN_MESSAGE)
-                        .map(String::valueOf)
-                        .collect(Collectors.joining(", "))
-                + (slotList.size() > MAX_LISTED_IN_MESSAGE ? ", …" : "")
+                + listFirst(slots, String::valueOf)
                 + "), and Redis Cluster requires all keys of this command to be in one slot. Give the keys a"
                 + " common hash tag, such as {user1}:cart and {user1}:orders");
     }
 
     private static String describeKeys(
             List<ByteBuffer> arguments, List<Integer> keyPositions, List<Integer> keyIndexes) {
-        return keyIndexes.stream()
-                        .limit(MAX_LISTED_IN_MESSAGE)
-                        .map(keyIndex -> text(arguments.get(keyPositions.get(keyIndex))))
-                        .collect(Collectors.joining(", "))
-                + (keyIndexes.size() > MAX_LISTED_IN_MESSAGE ? ", …" : "");
+        return listFirst(keyIndexes, keyIndex -> text(arguments.get(keyPositions.get(keyIndex))));
+    }
+
+    private static String listFirst(Collection<Integer> items, Function<Integer, String> toText) {
+        String first = items.stream().limit(MAX_LISTED_IN_MESSAGE).map(toText).collect(Collectors.joining(", "));
+        return items.size() > MAX_LISTED_IN_MESSAGE ? first + ", …" : first;
     }
 
     private static String text(ByteBuffer bytes) {

@@ -8,8 +8,6 @@ import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.InfoText;
-import io.lettuce.core.protocol.AsyncCommand;
-import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandType;
 import java.nio.ByteBuffer;
 import java.util.List;
@@ -137,7 +135,7 @@ final class HalfOpenCheck {
     private CompletableFuture<Boolean> acceptsWrites(Connection target, List<?> keys) {
         CompletableFuture<Boolean> allExecuted = CompletableFuture.completedFuture(true);
         for (Object key : keys) {
-            CompletableFuture<Boolean> executed = send(target, InternalCommands.number(CommandType.PFCOUNT, key))
+            CompletableFuture<Boolean> executed = target.query(InternalCommands.number(CommandType.PFCOUNT, key))
                     .handle((_, failure) -> failure == null
                             || String.valueOf(ErrorReplies.of(failure)).startsWith("WRONGTYPE"));
             allExecuted = allExecuted.thenCombine(executed, Boolean::logicalAnd);
@@ -146,15 +144,9 @@ final class HalfOpenCheck {
         // disconnect at INFO.
         return allExecuted.thenCompose(all -> (all || shard.closesAtUnknownCommands())
                 ? CompletableFuture.completedFuture(true)
-                : send(target, InternalCommands.text(CommandType.INFO, "clients"))
+                : target.query(InternalCommands.text(CommandType.INFO, "clients"))
                         .handle((clients, _) ->
                                 clients == null || new InfoText(clients).number("blocked_clients", 0) == 0));
-    }
-
-    private static <T> CompletableFuture<T> send(Connection target, Command<byte[], byte[], T> command) {
-        AsyncCommand<byte[], byte[], T> reply = new AsyncCommand<>(command);
-        target.write(reply);
-        return reply;
     }
 
     @SuppressWarnings("ReferenceEquality")

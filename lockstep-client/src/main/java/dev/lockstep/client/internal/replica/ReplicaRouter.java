@@ -20,7 +20,6 @@ import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import io.lettuce.core.protocol.CommandType;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -102,9 +101,9 @@ public final class ReplicaRouter {
 
     /** Applies the topology's current replicas. An unreachable replica keeps its lane, but gets no new one. */
     public void update(List<Node> currentNodes) {
-        List<ReplicaLane> removed = new ArrayList<>();
+        Map<NodeAddress, ReplicaLane> former;
         synchronized (this) {
-            Map<NodeAddress, ReplicaLane> former = new HashMap<>(byAddress);
+            former = new HashMap<>(byAddress);
             byAddress.clear();
             for (Node node : currentNodes) {
                 ReplicaLane lane = former.remove(node.address());
@@ -116,12 +115,11 @@ public final class ReplicaRouter {
                     lane.update(node);
                 }
             }
-            removed.addAll(former.values());
             lanes = List.copyOf(byAddress.values());
             nodes = List.copyOf(currentNodes);
         }
         inventory.update(currentNodes);
-        removed.forEach(ReplicaLane::close);
+        former.values().forEach(ReplicaLane::close);
         updatePreferred();
     }
 

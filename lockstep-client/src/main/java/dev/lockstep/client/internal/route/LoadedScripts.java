@@ -5,11 +5,9 @@ import dev.lockstep.client.internal.command.InternalCommands;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.runtime.RecentValues;
+import io.lettuce.core.codec.Base16;
 import io.lettuce.core.protocol.CommandType;
 import java.nio.charset.StandardCharsets;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.util.HexFormat;
 import java.util.List;
 
 /** The scripts that this client has loaded most recently. New primaries need them, as SCRIPT LOAD is not replicated. Thread-safe. */
@@ -25,21 +23,13 @@ final class LoadedScripts {
             return;
         }
         String body = arguments.get(1);
-        bodyBySha.put(sha1(body.getBytes(StandardCharsets.ISO_8859_1)), body);
+        bodyBySha.put(Base16.digest(body.getBytes(StandardCharsets.ISO_8859_1)), body);
     }
 
     /** Loads all scripts into a new primary, before any call reaches it. */
     void loadInto(NodeLink link) {
         for (String body : bodyBySha.values()) {
             link.send(InternalCommands.text(CommandType.SCRIPT, "LOAD", body), Attempt.IGNORE_REPLY);
-        }
-    }
-
-    private static String sha1(byte[] body) {
-        try {
-            return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(body));
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("SHA-1 is not available in this JVM", e);
         }
     }
 }

@@ -5,9 +5,8 @@ import dev.lockstep.client.internal.lettuce.Recording;
 import dev.lockstep.client.internal.runtime.RecentValues;
 import io.lettuce.core.ScanCursor;
 import io.lettuce.core.output.CommandOutput;
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.Objects;
 
 /**
  * Remembers which server process each cursor of SCAN, HSCAN, SSCAN and ZSCAN belongs to. Thread-safe.
@@ -50,11 +49,8 @@ final class ScanCursors {
 
     private static String cursorOf(CommandOutput<?, ?, ?> output) {
         // In a cluster SCAN, the output is a buffered raw reply (Recording), whose first string is the cursor.
-        if (output instanceof Recording reply && !reply.strings().isEmpty()) {
-            ByteBuffer first = reply.strings().getFirst();
-            return first == null
-                    ? "0"
-                    : StandardCharsets.US_ASCII.decode(first.duplicate()).toString();
+        if (output instanceof Recording reply) {
+            return Objects.requireNonNullElse(reply.firstString(), "0");
         }
         return output.get() instanceof ScanCursor cursor && !cursor.isFinished() ? cursor.getCursor() : "0";
     }

@@ -1,8 +1,10 @@
 package dev.lockstep.client.internal.runtime;
 
+import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.RedisCommand;
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -40,6 +42,13 @@ public interface Connection {
 
     /** Sends one command. If that is not possible, only this command fails. */
     void write(RedisCommand<?, ?, ?> command);
+
+    /** As {@link #write}, and returns the reply. */
+    default <T> CompletableFuture<T> query(RedisCommand<byte[], byte[], T> command) {
+        AsyncCommand<byte[], byte[], T> reply = new AsyncCommand<>(command);
+        write(reply);
+        return reply;
+    }
 
     /**
      * Writes the commands in order for the next {@link #flush}. If that is not possible, the socket closes, and the commands may never

@@ -39,7 +39,7 @@ class FacadeTest {
                 Facade<String, String> facade = Facade.over(
                         dispatcher,
                         StringCodec.UTF8,
-                        Duration.ofSeconds(1),
+                        Duration.ofSeconds(1)::toNanos,
                         ClientOptions.create(),
                         threads.resources())) {
             for (int round = 0; round < 300; round++) {
