@@ -54,9 +54,7 @@ final class ClientRuntime {
 
     private static final long UNVERIFIED_POLL_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
-    /** Discovers and probes the servers, and publishes the result as a topology. */
     final TopologyWatcher watcher;
-    /** Holds the routing table ({@code core.routes}) and the timeouts of all pending calls ({@code core.deadlines}). */
     final ClientCore core;
 
     final PubSubConnections pubSubs;
@@ -130,7 +128,6 @@ final class ClientRuntime {
         // that wait.
         scheduler.schedule(DISCOVERY_TIMEOUT_NANOS, () -> core.routes.discovery.complete(false));
         scheduler.scheduleRepeating(TimeUnit.SECONDS.toNanos(1), this::tick);
-        // PreferenceCheck warns if the configured replica preference matches no replica.
         scheduler.scheduleRepeating(TimeUnit.SECONDS.toNanos(1), new PreferenceCheck(core.routes)::run);
         if (awaitPrimary) {
             awaitConnections(deployment.connectTimeout());
@@ -228,8 +225,6 @@ final class ClientRuntime {
         }
         endpointDetected = true;
         Map<Promise, String> unreported = new EnumMap<>(Promise.class);
-        // A Promise is one of Lockstep's guarantees. An unkept promise is a guarantee that this deployment cannot
-        // support.
         unreported.putAll(topology.unkeptPromises());
         unreported.keySet().removeAll(reportedPromises);
         if (reportedPromises.addAll(unreported.keySet())) {

@@ -94,12 +94,7 @@ final class EventPublisher implements Events {
         notifyListeners(listener -> listener.onFailover(failover));
     }
 
-    /**
-     * Creates the callback that reports a session's rollbacks. The callback receives the shard, the lost replication position
-     * ({@code seen}) and the new primary's replication ID ({@code replicationId}).
-     *
-     * @param session null for the views without an explicit session
-     */
+    /** @param session null for the views without an explicit session */
     SessionFloors.RollbackListener rollbackListenerFor(@Nullable Session session) {
         return (shard, seen, replicationId, historyKnown) -> {
             if (historyKnown) { // or anyone could raise an alert with a forged token

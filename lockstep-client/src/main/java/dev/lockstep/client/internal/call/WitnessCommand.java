@@ -56,10 +56,8 @@ public final class WitnessCommand<K, V, T> implements RedisCommand<K, V, T> {
     public void complete() {
         CommandOutput<K, V, T> output = command.getOutput();
         ReplicationInfo info = primaryInfo;
-        // Testimony's arguments: the value, the replication ID, the previous replication ID, when the INFO was
-        // requested, and whether a slot migration prevented the execution.
         if (slotMigrating) {
-            result.complete(new Testimony<>(null, null, null, 0, true));
+            result.complete(new Testimony<>(null, null, null, 0, /* slotMoves= */ true));
         } else if (output.hasError()) {
             completeExceptionally(ExceptionFactory.createExecutionException(output.getError()));
         } else if (info == null) {

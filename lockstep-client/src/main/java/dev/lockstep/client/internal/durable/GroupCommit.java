@@ -27,8 +27,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Delays the replies to a shard's durable writes until enough replicas have applied them, and polls the replicas for their offsets.
  *
- * <p>Each write carries a mark: a placeholder for its replication position, which the primary's next INFO resolves. The lineage is the
- * current primary's replication ID with its ancestors; a position outside it was lost in a failover.
+ * <p>Each write carries a {@link PositionMark}. A position outside the current {@link Lineage} was lost in a failover.
  *
  * <p>Thread-safe. Completes the callers' futures outside its lock.
  */

@@ -25,8 +25,7 @@ import org.jspecify.annotations.Nullable;
  * Detects the acknowledged writes of a shard that a failover has lost, reports them, and starts the deletion (repair) of their keys. Writes
  * stay in a journal until all promotable replicas have them.
  *
- * <p>Each write has a {@link PositionMark}: a placeholder for its replication position, which the primary's next {@code INFO replication}
- * fills in. The write is lost if that position is outside the new primary's lineage.
+ * <p>Each write has a {@link PositionMark}, and is lost if that position is outside the new primary's {@link Lineage}.
  */
 public final class LostWriteTracker {
 

@@ -20,8 +20,7 @@ import org.jspecify.annotations.Nullable;
  * A bounded journal of a shard's acknowledged writes that are not yet known to be on every promotable replica, and that a failover could
  * therefore lose. Thread-safe.
  *
- * <p>Each write has a {@link PositionMark}: a placeholder for its replication position, which the primary's next INFO fills in. The write
- * survives a failover if that position is in the new primary's lineage.
+ * <p>Each write has a {@link PositionMark}, and survives a failover if that position is in the new primary's {@link Lineage}.
  */
 final class WriteJournal {
     /* To save memory, the journal stores only each write's keys, packed into byte arrays. Consecutive writes with the same mark form a

@@ -11,9 +11,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * One session's {@link ReadFloor} for each shard: the lowest replication position that it may read from, given what it has read and
  * written. All calls without an explicit session (the client's default views) share one instance. Thread-safe.
- *
- * <p>A {@link PositionMark} is a placeholder for the position of a reply, which the primary's next INFO fills in. A {@link ShardHistory}
- * holds a shard's replication state, and identifies the shard here.
  */
 public final class SessionFloors {
 

@@ -19,7 +19,7 @@ import org.jspecify.annotations.Nullable;
  * The replication state of one shard as the client knows it. Thread-safe. It holds:
  *
  * <ul>
- *   <li>the lineage: the primary's replication ID and its ancestors;
+ *   <li>the lineage;
  *   <li>the replica floor: the position that any replica needs to serve consistent reads, as a mark that the primary's next INFO resolves;
  *   <li>each session's read floor, which is checked for rollbacks after a failover.
  * </ul>

@@ -45,7 +45,6 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
         this.onCompleted = onCompleted;
     }
 
-    /** False, since the caller waits for a whole batch, and not for this command alone. */
     @Override
     public boolean isAlone() {
         return false;

@@ -37,7 +37,6 @@ final class SyncCommand<K, V, T> extends AsyncCommand<K, V, T> implements Waited
         return overdue != null;
     }
 
-    /** True, since the caller waits for this command alone, and not for a batch. */
     @Override
     public boolean isAlone() {
         return true;

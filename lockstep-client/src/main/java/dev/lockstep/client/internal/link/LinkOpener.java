@@ -28,7 +28,6 @@ public final class LinkOpener {
     /**
      * A new, unused connection and what its handshake returned.
      *
-     * @param connection the connection
      * @param reachedServer the server's run ID, role and replication state, as far as it reports them
      * @param killFilter identifies the connection in a later {@code CLIENT KILL}; null if the server reports no client ID or run ID
      */
@@ -211,7 +210,6 @@ public final class LinkOpener {
      */
     private static CompletableFuture<@Nullable String> fetchPeerAddress(
             Connection connection, ReachedServer reachedServer) {
-        // standing() is the parsed INFO replication. Its info() is null if the endpoint reports no replication ID.
         if (reachedServer.standing().info() != null) {
             return CompletableFuture.completedFuture(null);
         }

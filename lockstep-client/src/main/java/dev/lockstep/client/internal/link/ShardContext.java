@@ -21,7 +21,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The services that all connections (links) of one shard share: its replication state, the scheduler, the link opener, and access to the
+ * The services that all links of one shard share: its replication state, the scheduler, the link opener, and access to the
  * topology watcher, which probes the servers on connections of its own. Thread-safe.
  */
 public final class ShardContext {

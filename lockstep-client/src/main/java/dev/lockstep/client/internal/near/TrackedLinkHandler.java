@@ -41,7 +41,6 @@ final class TrackedLinkHandler implements NodeLink.Handler {
 
     private static final long TTL_UNKNOWN = -3;
 
-    /** Owns this link. {@code lane.primary} manages the shard's connection for ordinary commands, and knows the current primary. */
     private final TrackedLane lane;
 
     private final ShardContext shard;
@@ -265,8 +264,6 @@ final class TrackedLinkHandler implements NodeLink.Handler {
         CacheFillRequest fill = call.replicaRead().cacheFill();
         read.attempt.observedPosition = report.position();
         if (fill != null && read.isCacheable()) {
-            // Allows the near cache to store the value, and passes it the data from which it decides how long the
-            // value is valid.
             fill.grant(
                     call,
                     call.floor(shard.history),

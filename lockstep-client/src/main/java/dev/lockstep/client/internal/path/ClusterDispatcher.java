@@ -100,7 +100,6 @@ public final class ClusterDispatcher {
             throw new RefusedException(
                     command.getType() + " was not sent: wrong number of arguments. The last key has no value");
         }
-        // The SplitCommand merges the parts' replies into the original command once all have arrived.
         SplitCommand split = new SplitCommand(command, merger);
         List<Call> calls = new ArrayList<>();
         bySlot.forEach((slot, keyIndexes) -> {
@@ -161,8 +160,6 @@ public final class ClusterDispatcher {
             RedisCommand<?, ?, ?> command, EncodedRequest request, CommandTraits traits, List<ByteBuffer> arguments) {
         MergeStrategy merger = MergeStrategy.forAllShards(command.getType(), arguments);
         if (command.getType() == CommandType.SCAN && !arguments.isEmpty()) {
-            // The application's cursor combines a shard's name with that shard's own cursor. ShardScan converts in
-            // both directions.
             ShardScan scan = ShardScan.fromCursor(text(arguments.get(0)), routes.requireShards("SCAN"));
             EncodedRequest step = scan.request(arguments);
             SplitCommand split =

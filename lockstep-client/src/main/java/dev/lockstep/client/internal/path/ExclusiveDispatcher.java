@@ -113,7 +113,6 @@ public final class ExclusiveDispatcher implements Dispatcher {
 
     // On the caller's thread
 
-    /** Called before {@code dispatch}. Returns the exception for a command that must not be sent; null if it may be. */
     @Override
     public @Nullable RuntimeException refusal(RedisCommand<?, ?, ?> command) {
         RuntimeException refusal = refusalOf(command);

@@ -38,7 +38,6 @@ public final class ViewConnection implements Dispatcher {
         return new ViewConnection(dispatcher, queue, /* shared= */ false);
     }
 
-    /** The exception with which the command must fail instead of being sent; null if it may be sent. */
     @Override
     public @Nullable RuntimeException refusal(RedisCommand<?, ?, ?> command) {
         RuntimeException refusal = CallDispatcher.refusal(command, CommandTraits.of(command));
@@ -50,7 +49,6 @@ public final class ViewConnection implements Dispatcher {
         queue.add(dispatcher, command, EncodedRequest.of(command), pipelined);
     }
 
-    /** The exception for a command that is still incomplete well after its timeout; null to use Lettuce's own. */
     @Override
     public @Nullable RuntimeException overdue(RedisCommand<?, ?, ?> command) {
         return CallDispatcher.overdueException(command);

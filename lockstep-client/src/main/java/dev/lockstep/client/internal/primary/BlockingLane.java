@@ -250,8 +250,7 @@ public final class BlockingLane implements CallDestination {
                 router.onRedirect(call, redirect);
                 return;
             }
-            // The mark is a placeholder for the reply's replication position. Without one, the session is notified
-            // that it may have seen data that is now lost.
+            // Without a mark, the session is notified that it may have seen data that is now lost.
             PositionMark mark = primary.currentMarkOn(link.identity.serverId());
             if (mark == null) {
                 call.floor(shard.history).reportRollback(); // the node that answered is no longer the primary

@@ -16,7 +16,7 @@ final class HoldReason {
      *
      * @param state the state of the connection to the primary; {@code SILENT} means no reply within the socket timeout
      * @param isolated whether calls wait because the primary may have been replaced behind a network partition
-     * @param connectError a colon and why the last attempt to connect failed; empty if it has not
+     * @param connectError why the last attempt to connect failed; empty if it has not
      */
     static String describe(
             ShardContext shard,

@@ -41,7 +41,6 @@ final class PrimaryOpener {
 
     private final ShardContext shard;
     private final ConnectionFence fence;
-    /** Remembers the previous primary, and assigns the IDs by which the client tells servers apart. */
     private final LastPrimary lastPrimary;
 
     private final Runnable onFenceFailed;
@@ -108,7 +107,7 @@ final class PrimaryOpener {
         shard.requestProbe(address, "cannot connect to a primary at this address");
     }
 
-    /** A colon and why the last attempt to connect failed; empty if it has not. */
+    /** Why the last attempt to connect failed; empty if it has not. */
     String error() {
         return error;
     }

@@ -154,17 +154,15 @@ final class ReplicaInventory {
             NodeAddress address, AttachedReplica line, @Nullable Node node, boolean offsetsValid) {
         boolean alive = line.online() && line.lagSeconds() <= MAX_LIVE_LAG_SECONDS;
         String problem = node == null || alive || node.info() == null ? null : node.problem();
-        // The arguments: address, whether it may be promoted, offset (-1 if unknown), problem, the action that
-        // refreshes the offset, and whether it is hidden.
         return new ReplicaStatus(
                 address,
-                shard.isStandalone() || (node != null && node.promotable()),
-                offsetsValid && line.online() ? line.offset() : -1,
+                /* promotable= */ shard.isStandalone() || (node != null && node.promotable()),
+                /* appliedOffset= */ offsetsValid && line.online() ? line.offset() : -1,
                 problem != null
                         ? problem
                         : "its last acknowledgement reached the primary " + line.lagSeconds() + " s ago",
-                alive && node != null && node.wasProbed() ? requestAcks : () -> {},
-                true);
+                /* refresh= */ alive && node != null && node.wasProbed() ? requestAcks : () -> {},
+                /* hidden= */ true);
     }
 
     /** Adds an entry with an unknown offset (-1) for each recently detached replica. Returns whether there is any. */

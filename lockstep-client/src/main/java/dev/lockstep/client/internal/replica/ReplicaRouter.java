@@ -58,9 +58,7 @@ public final class ReplicaRouter {
     final Owner owner;
     private final ShardContext shard;
     private final PrimaryLane primary;
-    /** Polls the primary's position while reads with bounded staleness arrive. */
     private final PositionSampler sampler;
-    /** Moves reads that wait for an unavailable primary to a replica, once one is fresh enough. */
     private final ReadRerouter rerouter;
 
     final ReplicaPreference preference;

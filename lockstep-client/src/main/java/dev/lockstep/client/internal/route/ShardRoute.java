@@ -77,10 +77,6 @@ public final class ShardRoute implements CallDestination, PrimaryLaneOwner, Repl
     }
 
     public final ShardContext context;
-    /**
-     * The primary's replication ID with its ancestors (the lineage), and the replica floor: the position that any replica must reach before
-     * it serves consistent reads.
-     */
     public final ShardHistory history;
 
     public final PrimaryLane primary;

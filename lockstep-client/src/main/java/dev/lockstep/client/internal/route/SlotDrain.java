@@ -50,8 +50,6 @@ final class SlotDrain implements Attempt.Callback {
             complete();
             return;
         }
-        // stableLink() is the open connection to the primary; null if there is none, or if refused calls still wait
-        // for a retry.
         NodeLink link = source.primary.stableLink();
 
         if (link == null || !link.send(InternalCommands.text(CommandType.PING), this)) {

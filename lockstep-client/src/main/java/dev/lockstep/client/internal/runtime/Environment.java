@@ -22,7 +22,7 @@ public record Environment(
         TopologySource topology,
         Events events) {
 
-    /** A colon and the reason why no primary was ever found, to end a message with. Empty once a primary was found. */
+    /** A full stop and the reason why no primary was ever found, to end a message with. Empty once a primary was found. */
     public String discoveryErrorSuffix() {
         String error = topology.discoveryError();
         return error.isEmpty() ? "" : ". " + error;

@@ -72,7 +72,6 @@ final class ClusterShards implements Shards {
 
     private DecisionInput lastInput = new DecisionInput(Map.of(), Set.of());
     private SlotDecision decision = SlotDecision.NONE;
-    /** The nodes grouped into shards, whose names stay the same across failovers. */
     private ShardLayout layout = ShardLayout.NONE;
 
     /** The input of a decision: the maps by the address that answered, and the addresses that take no connection. */
@@ -96,7 +95,6 @@ final class ClusterShards implements Shards {
                 .toList();
     }
 
-    /** Runs one cycle without blocking, and returns the time at which the next is due. */
     @Override
     public long poll(long nowNanos) {
         boolean changed = updateSlotDecision(nowNanos);
@@ -142,7 +140,6 @@ final class ClusterShards implements Shards {
         nodes.onConnectionMismatch(address, addressMoved, nowNanos);
     }
 
-    /** The client guarantees that some shard cannot support, each with its reason. */
     @Override
     public Map<Promise, UnkeptReason> unkeptPromises() {
         Map<Promise, UnkeptReason> unkept = new EnumMap<>(Promise.class);
@@ -367,7 +364,6 @@ final class ClusterShards implements Shards {
         return address == null ? List.of() : List.of(new NamedPrimary(address, entry.epoch()));
     }
 
-    /** Requests an immediate poll of a node that, according to a caller, may have failed or changed. */
     @Override
     public void suspect(NodeAddress address, String reason, long nowNanos) {
         NodeAddress canonical = nodes.get(address) == null ? context.aliases().canonical(address) : address;

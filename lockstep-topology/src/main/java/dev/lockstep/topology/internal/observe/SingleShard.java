@@ -95,7 +95,6 @@ final class SingleShard implements Shards {
         this.unrelatedSeeds = new UnrelatedSeedDetector(context.histories(), Shards.warnings(context));
     }
 
-    /** Runs one cycle without blocking, and returns the time at which the next is due. */
     @Override
     public long poll(long nowNanos) {
         if (sentinels != null && sentinels.select(nodes.all(), nowNanos)) {
@@ -282,7 +281,6 @@ final class SingleShard implements Shards {
         nodes.close();
     }
 
-    /** Handles a caller's new connection that reached another server than the topology has at that address. */
     @Override
     public void onConnectionMismatch(
             NodeAddress address, @Nullable ReplicationInfo info, boolean addressMoved, long nowNanos) {
@@ -316,7 +314,6 @@ final class SingleShard implements Shards {
                                 tracker.acceptedReplicationId(), info.position().replicationId());
     }
 
-    /** The client guarantees that this shard cannot support, each with its reason. */
     @Override
     public Map<Promise, UnkeptReason> unkeptPromises() {
         return replicaEndpoint.isDetected() ? ReplicaEndpoint.unkeptPromises() : tracker.unkeptPromises();
@@ -523,7 +520,6 @@ final class SingleShard implements Shards {
         return slow;
     }
 
-    /** Requests an immediate poll of a node that, according to a caller, may have failed or changed. */
     @Override
     public void suspect(NodeAddress address, String reason, long nowNanos) {
         tracker.suspect(address, reason, nowNanos);

@@ -265,8 +265,6 @@ public final class TopologyTracker {
         Topology before = current;
         List<Shard> latestShards = shards.shards();
         TopologyStructure newStructure = TopologyStructure.of(latestShards);
-        // Unkept promises are the client guarantees that this deployment cannot support. They are "denied" if the
-        // reason is a missing ACL permission.
         Map<Promise, Message> unkept = new EnumMap<>(Promise.class);
         Set<Promise> denied = EnumSet.noneOf(Promise.class);
         shards.unkeptPromises().forEach((promise, reason) -> {

@@ -50,7 +50,7 @@ public final class ClientPollSchedule implements PollSchedule {
         this.startedAtNanos = nowNanos;
     }
 
-    /** Runs the watcher's cycle (poll, decide, publish), unless replies are still being collected. Returns the time of the next cycle. */
+    /** Defers the cycle while replies are still being collected. */
     @Override
     public long runCycle(LongUnaryOperator fullCycle, boolean hasEvents, long nowNanos) {
         // The most recent aligned poll time plus the linger. Cycles are not deferred in the first second, during

@@ -16,7 +16,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The state that all probes of one topology watcher share. A probe polls one server; a seed is an address from the user's URI.
+ * The state that all probes of one topology watcher share.
  *
  * @param dialer opens connections to data nodes
  * @param client the Lettuce client for data nodes

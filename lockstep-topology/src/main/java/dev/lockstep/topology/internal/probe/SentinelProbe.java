@@ -134,10 +134,7 @@ public final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnecti
         return reportPolledAtNanos;
     }
 
-    /**
-     * A snapshot for the public API. Without a report, the epoch is -1 and the counts are 0. The last argument says whether the sentinel
-     * has been polled yet.
-     */
+    /** A snapshot for the public API. Without a report, the epoch is -1 and the counts are 0. */
     public SentinelView view() {
         Problem problem = problem();
         return new SentinelView(

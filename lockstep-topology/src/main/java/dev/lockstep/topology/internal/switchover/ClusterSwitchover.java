@@ -54,18 +54,13 @@ final class ClusterSwitchover {
             "If the shard failed over recently, retry later: Redis Cluster waits 2 x cluster-node-timeout"
                     + " between votes on failovers of the same shard";
 
-    /** Provides the connections, the current topology, and {@code await}, which polls a condition and returns false on timeout. */
     private final SwitchoverContext context;
 
     ClusterSwitchover(SwitchoverContext context) {
         this.context = context;
     }
 
-    /**
-     * Runs the switchover. The boolean of a thrown {@code SwitchoverException} says whether the cluster was left changed.
-     *
-     * @param requestedTarget the replica to promote; null for the most up-to-date replica, if the cluster has only one shard
-     */
+    /** @param requestedTarget the replica to promote; null for the most up-to-date replica, if the cluster has only one shard */
     Switchover run(@Nullable NodeAddress requestedTarget) {
         try {
             context.reportProgress("Checking the cluster ...");
@@ -169,7 +164,6 @@ final class ClusterSwitchover {
             String shard, NodeAddress oldPrimary, NodeAddress target, Set<NodeAddress> members, boolean isReversal) {
         ReplicationInfo primaryInfo = context.fetchReplicationInfo(oldPrimary);
         ReplicationInfo targetInfo = context.fetchReplicationInfo(target);
-        // Why the replica must not be promoted, such as too much lag; null if it may be.
         String objection = ReplicaCheck.objection(oldPrimary, primaryInfo, target, targetInfo);
         if (primaryInfo.role() != Role.PRIMARY || objection != null) {
             throw SwitchoverErrors.refused(

@@ -65,14 +65,12 @@ final class SentinelSwitchover {
     /** For testing permissions, which Sentinel checks before it looks up the name. No master name can contain a space. */
     private static final String INVALID_MASTER_NAME = "no such name";
 
-    /** Provides the connections, the current topology, and {@code await}, which polls a condition and returns false on timeout. */
     private final SwitchoverContext context;
 
     private final String masterName;
     /** In a reversal, the former primary that is to be restored; otherwise null. Some nodes then replicate through it, in a chain. */
     private final @Nullable NodeAddress reversalTarget;
 
-    /** The actions that revert temporary settings. {@code undoAll()} returns manual instructions for the actions that failed. */
     private final UndoLog undo;
 
     private final List<String> remarks = new ArrayList<>();
@@ -93,8 +91,6 @@ final class SentinelSwitchover {
         try {
             context.reportProgress("Checking " + masterName + " ...");
             SentinelGroupSnapshot group = awaitStableSnapshot();
-            // Chooses the sentinel that will run the failover, the possible successors, and the replica priorities to
-            // set.
             SwitchoverDecision decision = SwitchoverDecision.of(group, requestedTarget);
             checkPermissions(group, decision);
             checkLogins(group, decision);
@@ -129,7 +125,7 @@ final class SentinelSwitchover {
         }
     }
 
-    /** Restores what was changed, and returns the exception that reports the outcome. Its boolean says whether any change remains. */
+    /** Restores what was changed, and returns the exception that reports the outcome. */
     private SwitchoverException rollBack(RedisException failure) {
         List<String> manualSteps = undo.undoAll();
         String message = failure instanceof SwitchoverException

@@ -146,7 +146,6 @@ record SwitchoverDecision(
             if (replicaInfo == null || primaryInfo == null) {
                 throw unreachableReplicaError(group, replica);
             }
-            // Why the replica must not be promoted, such as too much lag; null if it may be.
             String objection = ReplicaCheck.objection(group.primary(), primaryInfo, replica, replicaInfo);
             if (objection != null) {
                 throw SwitchoverErrors.refused("replica " + replica + " " + objection);

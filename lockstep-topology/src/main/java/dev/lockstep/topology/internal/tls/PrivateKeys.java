@@ -70,7 +70,7 @@ final class PrivateKeys {
 
     /** Extracts the curve parameters, which follow the key in the older EC format. */
     private static byte[] curve(byte[] key) throws GeneralSecurityException {
-        // Der reads ASN.1 elements one by one. Unwrap the outer SEQUENCE, and scan its fields.
+        // Unwrap the outer SEQUENCE, and scan its fields.
         Der parts = new Der(new Der(key).next());
         while (parts.hasMore()) {
             int tag = parts.tag();
