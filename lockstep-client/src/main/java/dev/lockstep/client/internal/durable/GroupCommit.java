@@ -27,8 +27,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Delays the replies to a shard's durable writes until enough replicas have applied them, and polls the replicas for their offsets.
  *
- * <p>Each write carries a mark: a placeholder for its replication position, which the primary's next INFO resolves. The lineage is the
- * current primary's replication ID with its ancestors; a position outside it was lost in a failover.
+ * <p>Each write carries a {@link PositionMark}. A position outside the current {@link Lineage} was lost in a failover.
  *
  * <p>Thread-safe. Completes the callers' futures outside its lock.
  */
@@ -159,15 +158,15 @@ public final class GroupCommit {
         return group.position != null && lineage != null && !lineage.contains(group.position);
     }
 
-    /** Checks the waiting writes again, after a replica's offset or the set of replicas has changed. */
+    /**
+     * Delivers the replies of the groups that enough replicas have reached, and polls the replicas that are still behind. Call it after a
+     * replica's offset or the set of replicas has changed.
+     */
     public void confirmWrites() {
-        if (hasWaitingWrites) {
-            confirmWrites(replicas.get());
+        if (!hasWaitingWrites) {
+            return;
         }
-    }
-
-    /** Delivers the replies of the groups that enough replicas have reached, and polls the replicas that are still behind. */
-    private void confirmWrites(List<ReplicaRouter.ReplicaStatus> statuses) {
+        List<ReplicaRouter.ReplicaStatus> statuses = replicas.get();
         List<Group> confirmed = new ArrayList<>();
         long targetOffset;
         synchronized (this) {

@@ -19,11 +19,13 @@ import io.lettuce.core.protocol.RedisCommand;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
@@ -98,7 +100,6 @@ public final class ClusterDispatcher {
             throw new RefusedException(
                     command.getType() + " was not sent: wrong number of arguments. The last key has no value");
         }
-        // The SplitCommand merges the parts' replies into the original command once all have arrived.
         SplitCommand split = new SplitCommand(command, merger);
         List<Call> calls = new ArrayList<>();
         bySlot.forEach((slot, keyIndexes) -> {
@@ -130,26 +131,21 @@ public final class ClusterDispatcher {
         return slots;
     }
 
-    public static RefusedException crossSlotException(ProtocolKeyword type, Iterable<Integer> slots) {
-        List<Integer> slotList = new ArrayList<>();
-        slots.forEach(slotList::add);
+    public static RefusedException crossSlotException(ProtocolKeyword type, Set<Integer> slots) {
         return RefusedException.acrossSlots(type + " was not sent: its keys belong to different slots ("
-                + slotList.stream()
-                        .limit(MAX_LISTED_IN_MESSAGE)
-                        .map(String::valueOf)
-                        .collect(Collectors.joining(", "))
-                + (slotList.size() > MAX_LISTED_IN_MESSAGE ? ", …" : "")
+                + listFirst(slots, String::valueOf)
                 + "), and Redis Cluster requires all keys of this command to be in one slot. Give the keys a"
                 + " common hash tag, such as {user1}:cart and {user1}:orders");
     }
 
     private static String describeKeys(
             List<ByteBuffer> arguments, List<Integer> keyPositions, List<Integer> keyIndexes) {
-        return keyIndexes.stream()
-                        .limit(MAX_LISTED_IN_MESSAGE)
-                        .map(keyIndex -> text(arguments.get(keyPositions.get(keyIndex))))
-                        .collect(Collectors.joining(", "))
-                + (keyIndexes.size() > MAX_LISTED_IN_MESSAGE ? ", …" : "");
+        return listFirst(keyIndexes, keyIndex -> text(arguments.get(keyPositions.get(keyIndex))));
+    }
+
+    private static String listFirst(Collection<Integer> items, Function<Integer, String> toText) {
+        String first = items.stream().limit(MAX_LISTED_IN_MESSAGE).map(toText).collect(Collectors.joining(", "));
+        return items.size() > MAX_LISTED_IN_MESSAGE ? first + ", …" : first;
     }
 
     private static String text(ByteBuffer bytes) {
@@ -164,8 +160,6 @@ public final class ClusterDispatcher {
             RedisCommand<?, ?, ?> command, EncodedRequest request, CommandTraits traits, List<ByteBuffer> arguments) {
         MergeStrategy merger = MergeStrategy.forAllShards(command.getType(), arguments);
         if (command.getType() == CommandType.SCAN && !arguments.isEmpty()) {
-            // The application's cursor combines a shard's name with that shard's own cursor. ShardScan converts in
-            // both directions.
             ShardScan scan = ShardScan.fromCursor(text(arguments.get(0)), routes.requireShards("SCAN"));
             EncodedRequest step = scan.request(arguments);
             SplitCommand split =

@@ -95,7 +95,6 @@ final class SingleShard implements Shards {
         this.unrelatedSeeds = new UnrelatedSeedDetector(context.histories(), Shards.warnings(context));
     }
 
-    /** Runs one cycle without blocking, and returns the time at which the next is due. */
     @Override
     public long poll(long nowNanos) {
         if (sentinels != null && sentinels.select(nodes.all(), nowNanos)) {
@@ -228,8 +227,7 @@ final class SingleShard implements Shards {
                 .mapToLong(probe -> tracker.outageIntervalNanos(probe, nowNanos))
                 .min()
                 .orElse(0);
-        return Math.min(
-                MAX_SENTINEL_OUTAGE_POLL_NANOS, Math.max(MIN_SENTINEL_OUTAGE_POLL_NANOS, 2 * nodeIntervalNanos));
+        return Math.clamp(2 * nodeIntervalNanos, MIN_SENTINEL_OUTAGE_POLL_NANOS, MAX_SENTINEL_OUTAGE_POLL_NANOS);
     }
 
     /** Whether a data node of another Sentinel group has taken this address. */
@@ -283,7 +281,6 @@ final class SingleShard implements Shards {
         nodes.close();
     }
 
-    /** Handles a caller's new connection that reached another server than the topology has at that address. */
     @Override
     public void onConnectionMismatch(
             NodeAddress address, @Nullable ReplicationInfo info, boolean addressMoved, long nowNanos) {
@@ -317,7 +314,6 @@ final class SingleShard implements Shards {
                                 tracker.acceptedReplicationId(), info.position().replicationId());
     }
 
-    /** The client guarantees that this shard cannot support, each with its reason. */
     @Override
     public Map<Promise, UnkeptReason> unkeptPromises() {
         return replicaEndpoint.isDetected() ? ReplicaEndpoint.unkeptPromises() : tracker.unkeptPromises();
@@ -524,7 +520,6 @@ final class SingleShard implements Shards {
         return slow;
     }
 
-    /** Requests an immediate poll of a node that, according to a caller, may have failed or changed. */
     @Override
     public void suspect(NodeAddress address, String reason, long nowNanos) {
         tracker.suspect(address, reason, nowNanos);
