@@ -69,7 +69,6 @@ public final class Campaign {
 
     Campaign(DrillSettings settings, int count, Path folder, Runner runner) {
         this(settings.seed(), count, folder, seed -> plan(settings.withSeed(seed), runner));
-        // The "story" is the default drill, whose fault schedule is fixed.
         DrillSettings.require(
                 !settings.isStory(),
                 "A campaign (a series of drills) requires a random fault schedule; specify a seed or a duration");
@@ -143,7 +142,6 @@ public final class Campaign {
             for (int i = 0; i < count; i++) {
                 long seed = firstSeed + i;
                 PlannedDrill drill = drillForSeed.apply(seed);
-                // Reuse the saved result of this seed, if an earlier run has completed it.
                 Entry entry = results.find(seed, drill.command());
                 if (entry == null) {
                     entry = run(seed, drill);
@@ -191,11 +189,7 @@ public final class Campaign {
             text.append(verdictCount).append(' ').append(kind).append(kind == Verdict.Kind.UNKNOWN ? "\n" : ", ");
         }
         for (Entry entry : entries) {
-            text.append(entry.verdict())
-                    .append("  seed ")
-                    .append(entry.seed())
-                    .append("  ")
-                    .append(entry.headline());
+            text.append(entry.verdict() + "  seed " + entry.seed() + "  " + entry.headline());
             if (entry.verdict() != Verdict.Kind.VALID) {
                 text.append("  Rerun: ").append(entry.command());
             }

@@ -1,6 +1,5 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.internal.copy.CopyFaultRequirements;
 import dev.lockstep.drill.internal.report.EnumIds;
 import dev.lockstep.drill.internal.report.Formats;
 import java.nio.file.Path;
@@ -143,7 +142,7 @@ public record CopyDrillSettings(
                 .filter(from -> source == null || source == from)
                 .anyMatch(from -> Arrays.stream(Kind.values())
                         .filter(to -> target == null || target == to)
-                        .anyMatch(to -> CopyFaultRequirements.isApplicable(fault, from, to)));
+                        .anyMatch(to -> fault.appliesTo(from, to)));
     }
 
     private static String describe(@Nullable Kind kind) {
@@ -156,7 +155,6 @@ public record CopyDrillSettings(
                 null, null, seed, DEFAULT_DURATION, CopyFault.defaults(), DEFAULT_RATE, DEFAULT_KEYS, null, null, 1);
     }
 
-    /** Returns these settings with another seed. */
     public CopyDrillSettings withSeed(long other) {
         return new CopyDrillSettings(source, target, other, duration, faults, rate, keys, serverBin, changes, members);
     }
@@ -173,22 +171,18 @@ public record CopyDrillSettings(
         return new CopyDrillSettings(from, to, seed, duration, applicable, rate, keys, serverBin, changes, members);
     }
 
-    /** Returns these settings with another duration. */
     public CopyDrillSettings withDuration(Duration other) {
         return new CopyDrillSettings(source, target, seed, other, faults, rate, keys, serverBin, changes, members);
     }
 
-    /** Returns these settings with other faults to draw from. */
     public CopyDrillSettings withFaults(Set<CopyFault> others) {
         return new CopyDrillSettings(source, target, seed, duration, others, rate, keys, serverBin, changes, members);
     }
 
-    /** Returns these settings with another number of writes per second. */
     public CopyDrillSettings withRate(int other) {
         return new CopyDrillSettings(source, target, seed, duration, faults, other, keys, serverBin, changes, members);
     }
 
-    /** Returns these settings with another number of initial keys. */
     public CopyDrillSettings withKeys(int other) {
         return new CopyDrillSettings(source, target, seed, duration, faults, rate, other, serverBin, changes, members);
     }
@@ -241,7 +235,6 @@ public record CopyDrillSettings(
 
     /** The command line that runs the same drill again. */
     public String command() {
-        // option() omits an option whose value is null, or equals the default in the third argument.
         return new RepeatCommand()
                 .option("--workload", "sync")
                 .option("--without-psync", changes)

@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.CopyDrillSettings.Kind;
 import dev.lockstep.drill.internal.report.EnumIds;
 import java.util.EnumSet;
 import java.util.Set;
@@ -60,6 +61,17 @@ public enum CopyFault {
     /** What happens, in a few words. */
     public String what() {
         return description;
+    }
+
+    /** Whether the fault applies to a copy between these kinds of deployments. */
+    public boolean appliesTo(Kind from, Kind to) {
+        return switch (this) {
+            case LOSE_SOURCE, PAUSE_SOURCE_REPLICAS -> from != Kind.STANDALONE;
+            case MOVE_TARGET_SLOTS, ATOMIC_TARGET_MOVE, CANCELLED_TARGET_MOVE -> to == Kind.CLUSTER;
+            case MOVE_SOURCE_SLOTS, ATOMIC_SOURCE_MOVE, CANCELLED_SOURCE_MOVE, RESHARD_AND_PROMOTE ->
+                from == Kind.CLUSTER;
+            default -> true;
+        };
     }
 
     /** The faults that a drill can draw from. A drill without PSYNC, or with several members, has a fixed set instead. */

@@ -11,12 +11,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/**
- * Renders the result of a copy drill as a self-contained HTML page with light and dark themes.
- *
- * <p>In the page's wording, the <em>distances</em> are the simulated network latencies, and <em>whole</em> means that the deployments have
- * recovered from a fault.
- */
+/** Renders the result of a copy drill as a self-contained HTML page with light and dark themes. */
 public final class CopyReport {
 
     private static final String VERDICT_EXPLANATION =
@@ -38,7 +33,6 @@ public final class CopyReport {
 
     private CopyReport() {}
 
-    /** The whole page. */
     public static String html(CopyResult result) {
         String lead =
                 result.verdict().reasons().stream().map(reason -> reason + ".").collect(Collectors.joining(" "));
@@ -77,10 +71,6 @@ public final class CopyReport {
                 + CopyResult.describe(result.distances());
     }
 
-    /**
-     * Adds the summary boxes. In their labels, "nobody knows" counts writes with an unknown outcome, and "in step" is the time that the
-     * target needed to catch up.
-     */
     private static void addTiles(ReportPage page, CopyResult result) {
         CopyResult.Figures figures = result.figures();
 
@@ -123,7 +113,6 @@ public final class CopyReport {
         page.addLegendEntry("var(--settle-fill)", "fault ended, recovering");
     }
 
-    /** One table row per check: how many items were wrong ({@code found}), and how many were checked ({@code judged}). */
     private static String findingRows(CopyResult result) {
         Markup rows = new Markup();
         rows.add("<tr><th></th><th>wrong</th><th>judged</th></tr>");
@@ -159,7 +148,6 @@ public final class CopyReport {
         }
     }
 
-    /** Builds one table row per injected fault ({@code Struck}), with its target ({@code victim}) and its times. */
     private static String faultRows(CopyResult result) {
         Markup rows = new Markup();
         rows.add("<tr><th></th><th>fault</th><th>sync phase</th><th>started</th><th>ended</th><th>recovered</th></tr>");

@@ -1,6 +1,5 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.internal.copy.WriteRate;
 import dev.lockstep.drill.internal.report.EnumIds;
 import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.sync.SyncProgress;
@@ -150,13 +149,26 @@ public record CopyResult(
         return findings.stream().mapToLong(Judged::found).sum();
     }
 
+    /** How many writes the source acknowledged per second, between the copier's first report and the last write. */
+    public static long writesPerSecond(List<Sample> samples, long lengthNanos) {
+        List<Sample> samplesUnderLoad = samples.stream()
+                .filter(sample -> sample.atNanos() <= lengthNanos)
+                .toList();
+        if (samplesUnderLoad.size() < 2) {
+            return 0;
+        }
+        Sample first = samplesUnderLoad.getFirst();
+        Sample last = samplesUnderLoad.getLast();
+        return Math.round((last.writes() - first.writes()) * 1e9 / Math.max(1, last.atNanos() - first.atNanos()));
+    }
+
     /** The result in one sentence. */
     public String headline() {
         String route = source.id() + " to " + target.id();
         String rate = "";
         if (settings.changes() != null) {
             route += " without PSYNC (" + settings.changes().id() + ")";
-            rate = " (" + Formats.number(WriteRate.perSecond(samples, lengthNanos)) + " per second)";
+            rate = " (" + Formats.number(writesPerSecond(samples, lengthNanos)) + " per second)";
         }
         if (settings.members() > 1) {
             route += " with " + settings.members() + " sync processes";
@@ -223,12 +235,8 @@ public record CopyResult(
                 injected.victimLabel(),
                 EnumIds.of(injected.phase()))));
         if (settings.members() > 1) {
-            text.append("  total: ")
-                    .append(faultCounts())
-                    .append("; ")
-                    .append(figures.fullCopies())
-                    .append(figures.fullCopies() == 1 ? " full copy" : " full copies")
-                    .append(" across all sync processes\n");
+            String copies = figures.fullCopies() + (figures.fullCopies() == 1 ? " full copy" : " full copies");
+            text.append("  total: " + faultCounts() + "; " + copies + " across all sync processes\n");
         }
         findings.forEach(finding -> {
             text.append("  ").append(finding.label()).append(": ");
@@ -253,7 +261,6 @@ public record CopyResult(
                 + distances.target().toMillis() + " ms to the target";
     }
 
-    /** Describes the cut-over. In the text, "by order" means that it was requested while the copy was running. */
     static String describe(CutOver cutOver) {
         String took = Formats.millis(cutOver.took().toNanos());
         return "the cut-over, " + (cutOver.sourcePauses() ? "with" : "without") + " CLIENT PAUSE, "

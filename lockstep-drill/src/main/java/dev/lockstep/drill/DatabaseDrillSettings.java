@@ -81,17 +81,14 @@ public record DatabaseDrillSettings(
         return kinds;
     }
 
-    /** Returns a copy with another seed. */
     public DatabaseDrillSettings withSeed(long other) {
         return new DatabaseDrillSettings(topology, other, duration, faults, serverBin, database);
     }
 
-    /** Returns a copy with another duration. */
     public DatabaseDrillSettings withDuration(Duration other) {
         return new DatabaseDrillSettings(topology, seed, other, faults, serverBin, database);
     }
 
-    /** Returns a copy with other faults to draw from. */
     public DatabaseDrillSettings withFaults(Set<FaultKind> others) {
         return new DatabaseDrillSettings(topology, seed, duration, others, serverBin, database);
     }
@@ -101,15 +98,12 @@ public record DatabaseDrillSettings(
         return new DatabaseDrillSettings(topology, seed, duration, faults, other, database);
     }
 
-    /** Returns a copy with another database. */
     public DatabaseDrillSettings withDatabase(DatabaseSetup other) {
         return new DatabaseDrillSettings(topology, seed, duration, faults, serverBin, other);
     }
 
     /** The command line that runs the same drill again. */
     public String command() {
-        // option() omits an option whose value is null, or equals the default in the third argument. The default
-        // database faults depend on follow(): whether the cache is invalidated from the database's replication log.
         RepeatCommand command = new RepeatCommand()
                 .option("--workload", "database")
                 .option("--topology", topology, Topology.SENTINEL)

@@ -11,7 +11,7 @@ import java.util.List;
 /**
  * Renders the result of a database drill as a self-contained HTML page with light and dark themes.
  *
- * <p>In the page's wording, <em>old</em> means stale. "Never older" and "soon equal" are Lockstep's strong and eventual consistency levels.
+ * <p>"Never older" and "soon equal" are Lockstep's strong and eventual consistency levels.
  */
 public final class DatabaseReport {
 
@@ -34,7 +34,6 @@ public final class DatabaseReport {
 
     private DatabaseReport() {}
 
-    /** The whole page. */
     public static String html(DatabaseResult result) {
         ReportPage page = new ReportPage(result.verdict(), result.headline(), result.controls(), describeSetup(result));
         ResultTable<CacheResult> table = result.table();
@@ -50,7 +49,6 @@ public final class DatabaseReport {
                 "Redis hit rate without faults",
                 table,
                 cache -> Formats.percent(cache.figures().calmHits()));
-        // part() is the latency that the cache added to a transaction.
         page.addTile(
                 "Longest commit delay",
                 table,
@@ -93,10 +91,7 @@ public final class DatabaseReport {
                 + result.caches().size() + " caches running concurrently on the same servers, each with its own rows";
     }
 
-    /**
-     * Adds the details of one cache: the reasons for its verdict, its violations, and its failed calls. In a finding, {@code what()} is the
-     * kind of violation, {@code found()} lists the occurrences, and {@code judged()} counts the checked items.
-     */
+    /** Adds the details of one cache: the reasons for its verdict, its violations, and its failed calls. */
     private static void addEvidence(ReportPage page, CacheResult cache) {
         String name = cache.name();
         Verdict verdict = cache.verdict();

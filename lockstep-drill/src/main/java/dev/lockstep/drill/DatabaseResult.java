@@ -94,8 +94,6 @@ public record DatabaseResult(
      * deadline.
      */
     private String describeRecovery() {
-        // backNanos() maps each cache's name to the time at which its writer threads had recovered. They are late if
-        // that was over two seconds after writers without a cache recovered, or after an overlapping fault ended.
         long lateRecoveries = outages.stream()
                 .filter(outage -> outage.backNanos().keySet().stream().anyMatch(outage::isLate))
                 .count();
@@ -139,10 +137,7 @@ public record DatabaseResult(
         return summary.isEmpty() ? "no stale data" : summary;
     }
 
-    /**
-     * Builds the result table, with a column per cache. In its texts, "old" means stale, "back" means recovered, and "soon equal" is the
-     * eventually consistent cache.
-     */
+    /** Builds the result table, with a column per cache. */
     ResultTable<CacheResult> table() {
         ResultTable<CacheResult> table = new ResultTable<>(caches, CacheResult::name, CacheResult::verdict);
         for (Disagreement kind : Disagreement.values()) {
@@ -191,7 +186,6 @@ public record DatabaseResult(
                 "values refreshed before expiry", cache -> cache.figures().refreshes());
         table.addCount("transactions committed", cache -> cache.figures().commits());
         table.addCount("failed calls", cache -> cache.figures().failed());
-        // part() is the latency that the cache added to a transaction.
         table.addStatistic(
                 "cache overhead per commit, median",
                 "Time spent in the cache before and after a commit, excluding waits for the application's row locks.",

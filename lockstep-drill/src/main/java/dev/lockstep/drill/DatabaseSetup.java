@@ -73,7 +73,6 @@ public record DatabaseSetup(
         faults = Set.copyOf(faults);
     }
 
-    /** Returns a copy with other faults. */
     public DatabaseSetup withFaults(Set<DatabaseFault> others) {
         return new DatabaseSetup(others, databaseBin, driver, pgpoolBin, controls, follow);
     }

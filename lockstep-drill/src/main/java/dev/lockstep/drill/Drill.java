@@ -46,7 +46,6 @@ public final class Drill<R> {
         return new Drill<>(new DatabaseScenario(settings));
     }
 
-    /** Sets the listener that receives the drill's progress. */
     public Drill<R> listener(DrillListener listener) {
         this.listener = listener;
         return this;

@@ -2,6 +2,7 @@ package dev.lockstep.drill;
 
 import dev.lockstep.drill.internal.faults.EndpointModel;
 import dev.lockstep.local.EndpointKind;
+import java.io.Serializable;
 
 /**
  * Selects the simulated managed service or proxy through which a drill's clients connect. The models are based on
@@ -11,7 +12,7 @@ import dev.lockstep.local.EndpointKind;
  *     which has a second address for the replicas; or {@code service}, which spreads connections over all nodes as a Kubernetes Service
  *     does
  */
-public record DrillEndpoint(String id) {
+public record DrillEndpoint(String id) implements Serializable {
 
     /** The default: ElastiCache's primary endpoint. */
     public static final DrillEndpoint USUAL = new DrillEndpoint(EndpointKind.ELASTICACHE.label());

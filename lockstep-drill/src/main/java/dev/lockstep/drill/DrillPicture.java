@@ -64,7 +64,6 @@ public final class DrillPicture {
         this.bottom = top + result.clients().size() * CLIENT_HEIGHT;
     }
 
-    /** The whole picture. */
     public static String svg(DrillResult result) {
         return new DrillPicture(result).draw();
     }

@@ -4,6 +4,7 @@ import dev.lockstep.drill.internal.faults.FaultTable;
 import dev.lockstep.drill.internal.faults.Schedule;
 import dev.lockstep.drill.internal.report.EnumIds;
 import dev.lockstep.drill.internal.report.Formats;
+import java.io.Serializable;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.EnumSet;
@@ -98,7 +99,7 @@ public record DrillSettings(
      * @param rate calls per second and client, all threads together, 10 to 100,000
      * @param timeout how long one call may take, 100 ms to 60 s
      */
-    public record Load(int threads, int rate, Duration timeout) {
+    public record Load(int threads, int rate, Duration timeout) implements Serializable {
 
         /** The default: 16 threads, 2000 calls/s, and a timeout of 5 s. */
         public static final Load USUAL = new Load(16, 2_000, Duration.ofSeconds(5));
@@ -183,22 +184,18 @@ public record DrillSettings(
         return topology == Topology.ENDPOINT ? DrillEndpoint.USUAL : null;
     }
 
-    /** Returns a copy with another seed. */
     public DrillSettings withSeed(long other) {
         return new DrillSettings(topology, other, isStory, duration, faults, load, serverBin, endpoint, isDemo);
     }
 
-    /** Returns a copy with another duration. */
     public DrillSettings withDuration(Duration other) {
         return new DrillSettings(topology, seed, isStory, other, faults, load, serverBin, endpoint, isDemo);
     }
 
-    /** Returns a copy with other faults to draw from. */
     public DrillSettings withFaults(Set<FaultKind> others) {
         return new DrillSettings(topology, seed, isStory, duration, others, load, serverBin, endpoint, isDemo);
     }
 
-    /** Returns a copy with another load. */
     public DrillSettings withLoad(Load other) {
         return new DrillSettings(topology, seed, isStory, duration, faults, other, serverBin, endpoint, isDemo);
     }
@@ -208,7 +205,6 @@ public record DrillSettings(
         return new DrillSettings(topology, seed, isStory, duration, faults, load, other, endpoint, isDemo);
     }
 
-    /** Returns a copy with another endpoint model. */
     public DrillSettings withEndpoint(DrillEndpoint other) {
         return new DrillSettings(topology, seed, isStory, duration, faults, load, serverBin, other, isDemo);
     }

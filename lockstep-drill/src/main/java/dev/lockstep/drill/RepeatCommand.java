@@ -26,10 +26,11 @@ final class RepeatCommand {
     }
 
     private static String format(Object value) {
-        if (value instanceof Duration duration) {
-            return Formats.duration(duration);
-        }
-        return value instanceof Enum<?> constant ? EnumIds.of(constant) : value.toString();
+        return switch (value) {
+            case Duration duration -> Formats.duration(duration);
+            case Enum<?> constant -> EnumIds.of(constant);
+            default -> value.toString();
+        };
     }
 
     @Override

@@ -28,7 +28,6 @@ public final class Report {
 
     private Report() {}
 
-    /** The whole page. */
     public static String html(DrillResult result) {
         ReportPage page =
                 new ReportPage(result.verdict(), Headline.of(result), Headline.lead(result), describeSetup(result));
@@ -80,10 +79,7 @@ public final class Report {
                 + Formats.duration(load.timeout());
     }
 
-    /**
-     * Adds the details of one client: why its verdict is UNKNOWN, the guarantees that it does not support ({@code notJudged}), its
-     * violations, and its failed calls. {@code judged()} is the number of items that a check examined.
-     */
+    /** Adds the details of one client: why its verdict is UNKNOWN, its unsupported guarantees, its violations, and its failed calls. */
     private static void addEvidence(ReportPage page, ClientResult client) {
         String name = client.name();
         if (client.verdict().kind() == Verdict.Kind.UNKNOWN) {

@@ -22,11 +22,6 @@ public final class VerdictTable {
 
     private VerdictTable() {}
 
-    /** Every row, the verdicts first. */
-    public static List<Row> rows(DrillResult result) {
-        return ClientTable.of(result).rows();
-    }
-
     /** The table and the reasons of each verdict as text of a fixed width. For a demo that is VALID, only a summary. */
     public static String text(DrillResult result) {
         if (result.settings().isDemo() && result.verdict().kind() == Verdict.Kind.VALID) {

@@ -95,8 +95,8 @@ final class ActorLoop implements Runnable {
         try {
             if (next.handOver()) {
                 session = session.handOver();
-                invokedNanos =
-                        nanoClock.getAsLong(); // excludes the wait for the token, which plain Lettuce does not have
+                // Exclude the wait for the token, which plain Lettuce does not have.
+                invokedNanos = nanoClock.getAsLong();
             }
             isSent = true;
             value = send(session, next);

@@ -1,6 +1,5 @@
 package dev.lockstep.drill.internal.client;
 
-import dev.lockstep.drill.DrillEndpoint;
 import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.internal.faults.CallCount;
 import dev.lockstep.drill.internal.faults.NodeRoles;
@@ -22,15 +21,8 @@ final class ApplicationProcess implements ClientApplication {
         NodeRoles currentRoles = roles.get();
         this.roles = roles;
         this.sentRoles = currentRoles;
-        DrillSettings.Load load = settings.load();
-        DrillEndpoint endpoint = settings.endpoint();
-        ClientProgram.Setup setup = new ClientProgram.Setup(
-                uris,
-                endpoint == null ? null : endpoint.id(),
-                load.threads(),
-                load.rate(),
-                load.timeout(),
-                settings.seed());
+        ClientProgram.Setup setup =
+                new ClientProgram.Setup(uris, settings.endpoint(), settings.load(), settings.seed());
         try {
             this.keys = Pod.await(pod.submit(program -> program.connect(setup, currentRoles)));
         } catch (RuntimeException | InterruptedException e) {

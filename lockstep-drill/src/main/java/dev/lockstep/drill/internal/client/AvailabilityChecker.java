@@ -78,8 +78,6 @@ final class AvailabilityChecker {
     private static long undisturbedUntilNanos(ProbedOutage outage, List<FaultWindow> faults) {
         long endNanos = Long.MAX_VALUE;
         for (FaultWindow fault : faults) {
-            // settledNanos() is when the deployment had recovered, so this skips faults that were over before the
-            // outage.
             if (fault.settledNanos() >= outage.fromNanos() && !HARMLESS_FAULTS.contains(fault.kind())) {
                 boolean isCause = OUTAGE_FAULTS.contains(fault.kind())
                         && fault.shard() == outage.shard()

@@ -10,6 +10,7 @@ import dev.lockstep.drill.internal.faults.DrillRunner;
 import dev.lockstep.drill.internal.faults.DrilledServers;
 import dev.lockstep.drill.internal.faults.FaultObserver;
 import dev.lockstep.drill.internal.faults.SlotPlacement;
+import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Position;
@@ -31,7 +32,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
@@ -247,15 +247,7 @@ final class AvailabilityProbe implements FaultObserver, DrillRunner.Resource {
 
         /** The client tracks only an asynchronous write as pending, since a blocked thread cannot read. */
         private void deleteAsync() {
-            try {
-                client.session()
-                        .async()
-                        .del(prefix + "deleted")
-                        .toCompletableFuture()
-                        .join();
-            } catch (CompletionException e) {
-                throw e.getCause() instanceof RedisException cause ? cause : e;
-            }
+            Waiter.join(client.session().async().del(prefix + "deleted").toCompletableFuture());
         }
 
         /**

@@ -42,7 +42,7 @@ record ClientHistory(
     /** A read that the client rejected because of a rollback counts as a rollback report for every shard that may have owned its key. */
     private List<ReportedRollback> rollbacksReportedBy(RecordedCall read) {
         return IntStream.range(0, placement.shardCount())
-                .filter(shard -> placement.mayOwn(shard, key(read).slot(), read.invokedNanos(), read.returnedNanos()))
+                .filter(shard -> mayOwn(shard, read, read.returnedNanos()))
                 .mapToObj(shard ->
                         new ReportedRollback(read.returnedNanos(), read.actor().session(), shard))
                 .toList();
@@ -54,6 +54,16 @@ record ClientHistory(
 
     Key key(RecordedCall call) {
         return keys.get(call.key());
+    }
+
+    /** Whether the shard may have owned the call's key at some time from the call's start until {@code untilNanos}. */
+    boolean mayOwn(int shard, RecordedCall call, long untilNanos) {
+        return placement.mayOwn(shard, key(call).slot(), call.invokedNanos(), untilNanos);
+    }
+
+    /** Whether no other shard can have owned the call's key from the call's start until {@code untilNanos}. */
+    boolean certainlyOwns(int shard, RecordedCall call, long untilNanos) {
+        return placement.certainlyOwns(shard, key(call).slot(), call.invokedNanos(), untilNanos);
     }
 
     List<RecordedCall> callsByReturn() {
@@ -83,8 +93,7 @@ record ClientHistory(
     /** Whether the client reported, after this write began, that the write's shard may have lost even fully replicated data. */
     boolean wasShardReportedEmptied(RecordedCall write) {
         return reports.emptiedShards().stream()
-                .anyMatch(notice -> write.invokedNanos() <= notice.at()
-                        && placement.mayOwn(notice.shard(), key(write).slot(), write.invokedNanos(), notice.at()));
+                .anyMatch(notice -> write.invokedNanos() <= notice.at() && mayOwn(notice.shard(), write, notice.at()));
     }
 
     /** Whether the fault emptied a shard that may have held the write's key, after the write had begun. */

@@ -21,8 +21,6 @@ import org.jspecify.annotations.Nullable;
 /**
  * Derives the verdict for one Redis client from the calls that a drill has recorded: INVALID if there is a violation, UNKNOWN if there is
  * too little evidence, and VALID otherwise. A pure function.
- *
- * <p>The checkers return one {@code Finding} per anomaly, with its violations and the number of items checked ({@code judged}).
  */
 final class ClientJudge {
 
@@ -46,22 +44,7 @@ final class ClientJudge {
             boolean replicaWasUp,
             @Nullable String injectionFailure,
             boolean behindEndpoint,
-            List<ProbedOutage> outages) {
-
-        /** Without a probe of availability. */
-        Conditions(
-                List<FaultWindow> faults,
-                long lengthNanos,
-                boolean replicaWasUp,
-                @Nullable String injectionFailure,
-                boolean behindEndpoint) {
-            this(faults, lengthNanos, replicaWasUp, injectionFailure, behindEndpoint, List.of());
-        }
-
-        Conditions withOutages(List<ProbedOutage> probed) {
-            return new Conditions(faults, lengthNanos, replicaWasUp, injectionFailure, behindEndpoint, probed);
-        }
-    }
+            List<ProbedOutage> outages) {}
 
     /**
      * Judges one client.
@@ -70,8 +53,6 @@ final class ClientJudge {
      */
     static ClientResult judge(
             String name, List<String> settings, ClientHistory history, Conditions conditions, long readsByReplica) {
-        // Drop a finding if the client does not support its guarantee. Replace a finding with an empty finding if the
-        // client did not use its feature.
         List<Finding> findings = Stream.concat(
                         Checker.all(conditions.faults()).stream().flatMap(checker -> checker.check(history).stream()),
                         AvailabilityChecker.check(conditions.outages(), conditions.faults()).stream())
@@ -127,8 +108,7 @@ final class ClientJudge {
                             call.invokedNanos() < fault.settledNanos() && call.returnedNanos() > fault.fromNanos())
                     .toList();
             long callsToShard = callsDuringFault.stream()
-                    .filter(call -> history.placement()
-                            .mayOwn(fault.shard(), history.key(call).slot(), call.invokedNanos(), call.returnedNanos()))
+                    .filter(call -> history.mayOwn(fault.shard(), call, call.returnedNanos()))
                     .count();
             int minCallsToShard =
                     FaultLoop.MIN_CALLS_PER_FAULT / history.placement().shardCount();

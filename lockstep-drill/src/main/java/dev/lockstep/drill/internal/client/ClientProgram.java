@@ -6,7 +6,6 @@ import dev.lockstep.drill.internal.faults.CallCount;
 import dev.lockstep.drill.internal.faults.NodeRoles;
 import dev.lockstep.drill.internal.faults.PodMain;
 import java.io.Serializable;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -17,9 +16,9 @@ final class ClientProgram implements PodMain.Program<CallCount> {
     /**
      * The connection and load settings that the drill sends to the pod.
      *
-     * @param endpoint the id of a {@link DrillEndpoint}; null if the URIs name the servers
+     * @param endpoint null if the URIs name the servers
      */
-    record Setup(List<String> uris, @Nullable String endpoint, int threads, int rate, Duration timeout, long seed)
+    record Setup(List<String> uris, @Nullable DrillEndpoint endpoint, DrillSettings.Load load, long seed)
             implements Serializable {}
 
     private volatile @Nullable InProcessClients clients;
@@ -31,17 +30,15 @@ final class ClientProgram implements PodMain.Program<CallCount> {
     /** Connects the clients, and returns the keys that they use. */
     List<Key> connect(Setup setup, NodeRoles currentRoles) {
         roles = currentRoles;
-        String endpoint = setup.endpoint();
         ClientAdapter.Context context = new ClientAdapter.Context(
                 setup.uris(),
-                endpoint == null ? null : new DrillEndpoint(endpoint),
-                setup.timeout(),
+                setup.endpoint(),
+                setup.load().timeout(),
                 () -> System.nanoTime() - originNanos,
                 port -> Objects.requireNonNull(roles).primaryPorts().contains(port),
                 name -> Objects.requireNonNull(roles).shardNamed(name),
                 /* basicCallsOnly= */ false);
-        DrillSettings.Load load = new DrillSettings.Load(setup.threads(), setup.rate(), setup.timeout());
-        clients = new InProcessClients(InProcessClients.DEFAULT_CLIENTS, context, load, setup.seed());
+        clients = new InProcessClients(InProcessClients.DEFAULT_CLIENTS, context, setup.load(), setup.seed());
         return clients().keys();
     }
 

@@ -157,22 +157,20 @@ public final class ClientScenario
         List<ProbedOutage> outages = probe == null ? List.of() : probe.finish();
 
         List<FaultWindow> windows = faultLoop.windows(endNanos);
-        // A lane is the timeline of one node's states.
         List<NodeLane> lanes = observed.lanes(endNanos);
         boolean replicaWasUp = lanes.stream()
                 .flatMap(lane -> lane.spans().stream())
                 .anyMatch(span -> span.state() == NodeLane.State.REPLICA);
-        ClientJudge.Conditions conditions = new ClientJudge.Conditions(
-                windows, endNanos, replicaWasUp, faultLoop.failureReason(), settings.endpoint() != null);
         IntFunction<@Nullable LocalServer> slotOwners =
                 SlotOwners.currentOwners(servers.deployment(), observed.shardCount());
         List<ClientResult> results = new ArrayList<>();
         for (ClientRecord client : records) {
             // Availability was probed only for the client under test, which comes first.
-            ClientJudge.Conditions clientConditions = results.isEmpty() ? conditions.withOutages(outages) : conditions;
-            // evaluate() reads the keys' final values from their current owners, and runs the consistency checks.
+            List<ProbedOutage> probed = results.isEmpty() ? outages : List.of();
+            ClientJudge.Conditions conditions = new ClientJudge.Conditions(
+                    windows, endNanos, replicaWasUp, faultLoop.failureReason(), settings.endpoint() != null, probed);
             results.add(client.evaluate(
-                    observed.primaryChanges(), servers.placement().snapshot(), slotOwners, clientConditions));
+                    observed.primaryChanges(), servers.placement().snapshot(), slotOwners, conditions));
         }
         return new DrillResult(settings, endNanos, servers.description(), windows, servers.failovers(), lanes, results);
     }

@@ -9,7 +9,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
-import java.util.function.ToLongFunction;
 
 /** Computes the report's counts, latencies and throughput from the client calls that a drill has recorded. Pure functions. */
 final class ClientStatistics {
@@ -27,22 +26,22 @@ final class ClientStatistics {
                 unconfirmed += isUnconfirmed(call) ? 1 : 0;
             }
         }
-        // One entry per list or counter, with its acknowledged writes split into surviving and lost writes.
-        List<AcknowledgedWrites> writes = AcknowledgedWrites.of(history);
-        // The three sums are: acknowledged writes, lost writes, and writes falsely reported as lost. The final -1 means
-        // that the client makes no durable writes.
+        long acknowledged = 0;
+        long lost = 0;
+        long falseLossReports = 0;
+        for (AcknowledgedWrites writes : AcknowledgedWrites.of(history)) {
+            int lostOfKey = writes.lost().size();
+            acknowledged += writes.count();
+            lost += lostOfKey;
+            falseLossReports += Math.max(0, history.reportedLossCount(writes.key()) - lostOfKey);
+        }
         return new Figures(
                 history.calls().size(),
                 failures,
                 unknown,
-                writes.stream().mapToLong(AcknowledgedWrites::count).sum(),
-                writes.stream().mapToLong(keyWrites -> keyWrites.lost().size()).sum(),
-                writes.stream()
-                        .mapToLong(keyWrites -> Math.max(
-                                0,
-                                history.reportedLossCount(keyWrites.key())
-                                        - keyWrites.lost().size()))
-                        .sum(),
+                acknowledged,
+                lost,
+                falseLossReports,
                 readsByReplica,
                 history.rollbacks().size(),
                 latencies(history, lengthNanos, op -> !op.isRead()),
@@ -75,15 +74,13 @@ final class ClientStatistics {
                 .filter(call -> opFilter.test(call.op()))
                 .toList();
         ApplicationPauses pauses = history.pauses();
-        ToLongFunction<RecordedCall> latencyNanos =
-                call -> pauses.runningNanosBetween(call.invokedNanos(), call.returnedNanos());
         long maxLatencyNanos = calls.stream()
                 .mapToLong(call -> pauses.runningNanosBetween(call.beganNanos(), call.returnedNanos()))
                 .max()
                 .orElse(0);
         long[] sortedLatenciesNanos = calls.stream()
                 .filter(call -> call.ok() && call.op().isComparable())
-                .mapToLong(latencyNanos)
+                .mapToLong(call -> pauses.runningNanosBetween(call.invokedNanos(), call.returnedNanos()))
                 .sorted()
                 .toArray();
         long maxStallNanos = 0;

@@ -18,8 +18,6 @@ import java.util.stream.Collectors;
 /**
  * Builds the result table of a client drill, with one column per client, and the notes below it. There is one row for each {@code Anomaly},
  * followed by statistics.
- *
- * <p>In a result, {@code judged()} counts the items checked, and {@code notJudged()} lists the guarantees that the client does not support.
  */
 public final class ClientTable {
 

@@ -24,8 +24,8 @@ final class InProcessClients implements ClientApplication {
         try {
             // Connect in reverse order, so that Lockstep is last. The first client to connect loads Lettuce's classes,
             // which could take longer than Lockstep's timeout.
-            for (int i = clients.size() - 1; i >= 0; i--) {
-                runs.add(0, new ClientRun(clients.get(i).connect(context), load, seed, context));
+            for (ClientAdapter.Connector connector : clients.reversed()) {
+                runs.addFirst(new ClientRun(connector.connect(context), load, seed, context));
             }
         } catch (RuntimeException e) {
             close();

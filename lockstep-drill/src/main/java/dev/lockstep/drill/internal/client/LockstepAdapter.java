@@ -275,22 +275,16 @@ final class LockstepAdapter implements ClientAdapter {
 
     @Override
     public CallOutcome classifyFailure(RuntimeException failure) {
-        if (failure instanceof StaleReadException) {
-            return new CallOutcome(CallOutcome.Kind.ROLLED_BACK, "StaleReadException");
-        }
-        if (failure instanceof NotSentException) {
-            return new CallOutcome(
-                    CallOutcome.Kind.NOT_APPLIED, failure.getClass().getSimpleName());
-        }
-        if (failure instanceof OutcomeUnknownException) {
-            return new CallOutcome(CallOutcome.Kind.UNKNOWN, "OutcomeUnknownException");
-        }
-        if (failure instanceof NotDurableException unconfirmed) {
+        String reason = failure.getClass().getSimpleName();
+        return switch (failure) {
+            case StaleReadException _ -> new CallOutcome(CallOutcome.Kind.ROLLED_BACK, reason);
+            case NotSentException _ -> new CallOutcome(CallOutcome.Kind.NOT_APPLIED, reason);
+            case OutcomeUnknownException _ -> new CallOutcome(CallOutcome.Kind.UNKNOWN, reason);
             // A write that a failover has undone counts as failed, because its caller must repeat it.
-            return new CallOutcome(
-                    unconfirmed.isLost() ? CallOutcome.Kind.UNKNOWN : CallOutcome.Kind.UNCONFIRMED, NOT_DURABLE);
-        }
-        return LettuceAdapter.classifyLettuceFailure(failure);
+            case NotDurableException e ->
+                new CallOutcome(e.isLost() ? CallOutcome.Kind.UNKNOWN : CallOutcome.Kind.UNCONFIRMED, NOT_DURABLE);
+            default -> LettuceAdapter.classifyLettuceFailure(failure);
+        };
     }
 
     /** Whether the client can make durable writes, and reports when too few replicas hold one. */

@@ -7,7 +7,6 @@ import dev.lockstep.drill.Violation;
 import dev.lockstep.drill.internal.faults.FaultTable;
 import dev.lockstep.drill.internal.faults.FaultTable.Trait;
 import dev.lockstep.drill.internal.faults.PrimaryChange;
-import dev.lockstep.drill.internal.faults.SlotPlacement;
 import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.internal.Plural;
@@ -29,19 +28,13 @@ import java.util.function.Predicate;
  *   <li>The client may report too many writes only if there was a failover, which may have lost just part of a batch.
  * </ul>
  */
-final class LossChecker implements Checker {
-    private final List<FaultWindow> faults;
-
-    LossChecker(List<FaultWindow> faults) {
-        this.faults = List.copyOf(faults);
-    }
+record LossChecker(List<FaultWindow> faults) implements Checker {
 
     @Override
     public List<Finding> check(ClientHistory history) {
         List<Violation> confirmedLosses = new ArrayList<>();
         List<Violation> unreportedLosses = new ArrayList<>();
         List<Violation> falseReports = new ArrayList<>();
-        // The periods around each failover in which acknowledged writes may have been lost.
         LossWindows lossWindows = new LossWindows(history);
         boolean reportsLosses = history.guarantees(Promise.LOSSES_REPORTED);
         Predicate<RecordedCall> needsNoReport = write ->
@@ -51,7 +44,6 @@ final class LossChecker implements Checker {
         for (AcknowledgedWrites writes : AcknowledgedWrites.of(history)) {
             Key key = writes.key();
             List<RecordedCall> lost = writes.lost();
-            // APPEND_DURABLE was confirmed by all replicas, and APPEND_TO_ONE by one replica.
             for (RecordedCall write : lost) {
                 if ((write.op() == Op.APPEND_DURABLE || (write.op() == Op.APPEND_TO_ONE && mustSurvive(history, write)))
                         && faults.stream().noneMatch(fault -> history.mayBeEmptiedBy(fault, write))) {
@@ -103,19 +95,15 @@ final class LossChecker implements Checker {
 
     /** Whether no fault affected a replica of the write's shard between the write and the end of the next change of primary. */
     private boolean mustSurvive(ClientHistory history, RecordedCall write) {
-        int slot = history.key(write).slot();
-        SlotPlacement placement = history.placement();
-        // The exact time of a change of primary is unknown; latestNanos() is its upper bound. mayOwn() tests whether
-        // the shard may have owned the slot at any time in the interval.
         Optional<PrimaryChange> nextChange = history.primaryChanges().stream()
                 .filter(change -> change.latestNanos() >= write.invokedNanos()
-                        && placement.mayOwn(change.shard(), slot, write.invokedNanos(), change.latestNanos()))
+                        && history.mayOwn(change.shard(), write, change.latestNanos()))
                 .findFirst();
         long untilNanos = nextChange.map(PrimaryChange::latestNanos).orElse(Long.MAX_VALUE);
         return faults.stream()
                 .noneMatch(fault -> !FaultTable.of(fault.kind()).has(Trait.SPARES_REPLICAS)
                         && fault.fromNanos() <= untilNanos
                         && fault.settledNanos() >= write.invokedNanos()
-                        && placement.mayOwn(fault.shard(), slot, write.invokedNanos(), untilNanos));
+                        && history.mayOwn(fault.shard(), write, untilNanos));
     }
 }

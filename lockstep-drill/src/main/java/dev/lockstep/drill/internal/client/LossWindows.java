@@ -55,7 +55,6 @@ final class LossWindows {
             writes.lost().stream().filter(write -> write.op() == Op.APPEND).forEach(lost::add);
         }
         for (int i = 0; i < changes.size(); i++) {
-            // The exact time of a change is unknown: it lies between earliestNanos() and latestNanos().
             PrimaryChange change = changes.get(i);
             // The same node before and after the change means that the primary restarted.
             if (change.oldPrimary().equals(change.newPrimary())) {
@@ -72,11 +71,7 @@ final class LossWindows {
             long fromNanos = Long.MIN_VALUE;
             for (RecordedCall append : survived) {
                 if (append.returnedNanos() <= change.earliestNanos()
-                        && placement.certainlyOwns(
-                                change.shard(),
-                                history.key(append).slot(),
-                                append.invokedNanos(),
-                                change.earliestNanos())) {
+                        && history.certainlyOwns(change.shard(), append, change.earliestNanos())) {
                     fromNanos = Math.max(fromNanos, append.invokedNanos());
                 }
             }
@@ -84,22 +79,14 @@ final class LossWindows {
             long toNanos = change.latestNanos();
             for (RecordedCall append : lost) {
                 if (append.returnedNanos() <= nextChangeNanos
-                        && placement.mayOwn(
-                                change.shard(),
-                                history.key(append).slot(),
-                                append.invokedNanos(),
-                                append.returnedNanos())) {
+                        && history.mayOwn(change.shard(), append, append.returnedNanos())) {
                     toNanos = Math.max(toNanos, append.returnedNanos());
                 }
             }
             long firstSurvivorNanos = nextChangeNanos;
             for (RecordedCall append : survived) {
                 if (append.invokedNanos() > toNanos
-                        && placement.certainlyOwns(
-                                change.shard(),
-                                history.key(append).slot(),
-                                append.invokedNanos(),
-                                append.returnedNanos())) {
+                        && history.certainlyOwns(change.shard(), append, append.returnedNanos())) {
                     firstSurvivorNanos = Math.min(firstSurvivorNanos, append.returnedNanos());
                 }
             }

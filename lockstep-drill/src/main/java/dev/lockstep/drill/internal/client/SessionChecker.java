@@ -5,8 +5,10 @@ import dev.lockstep.drill.Finding;
 import dev.lockstep.drill.Violation;
 import dev.lockstep.drill.internal.report.Formats;
 import dev.lockstep.topology.Promise;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -76,27 +78,23 @@ final class SessionChecker implements Checker {
 
     private static final class Pass {
         private final ClientHistory history;
-        /** The periods around each failover in which acknowledged writes may have been lost. */
         private final LossWindows lossWindows;
-        /** Identifies writes with an unknown outcome that may have run late, and overwritten a newer value. */
         private final LateWrites lateWrites;
 
         private final boolean reportsLosses;
-        private final List<RecordedCall> callsByReturn;
-        private final List<ReportedRollback> rollbacks;
+        private final Deque<RecordedCall> laterReturns;
+        private final Deque<ReportedRollback> laterRollbacks;
         private final Map<SessionKey, Floor> floors = new HashMap<>();
         private final Map<SessionShard, Long> lastRollbackNanos = new HashMap<>();
         private final List<Violation> violations = new ArrayList<>();
-        private int nextReturnIndex;
-        private int nextRollbackIndex;
 
         Pass(ClientHistory history) {
             this.history = history;
             this.lossWindows = new LossWindows(history);
             this.lateWrites = new LateWrites(history);
             this.reportsLosses = history.guarantees(Promise.LOSSES_REPORTED);
-            this.callsByReturn = history.callsByReturn();
-            this.rollbacks = history.rollbacks();
+            this.laterReturns = new ArrayDeque<>(history.callsByReturn());
+            this.laterRollbacks = new ArrayDeque<>(history.rollbacks());
         }
 
         void check(RecordedCall read) {
@@ -166,12 +164,8 @@ final class SessionChecker implements Checker {
          * floors.
          */
         private void advanceTo(long nowNanos) {
-
-            for (;
-                    nextRollbackIndex < rollbacks.size()
-                            && rollbacks.get(nextRollbackIndex).atNanos() <= nowNanos;
-                    nextRollbackIndex++) {
-                ReportedRollback rollback = rollbacks.get(nextRollbackIndex);
+            while (!laterRollbacks.isEmpty() && laterRollbacks.getFirst().atNanos() <= nowNanos) {
+                ReportedRollback rollback = laterRollbacks.removeFirst();
                 lastRollbackNanos.put(new SessionShard(rollback.session(), rollback.shard()), rollback.atNanos());
                 floors.entrySet()
                         .removeIf(entry -> entry.getKey().session == rollback.session()
@@ -181,11 +175,8 @@ final class SessionChecker implements Checker {
                                         entry.getValue(),
                                         rollback.atNanos()));
             }
-            for (;
-                    nextReturnIndex < callsByReturn.size()
-                            && callsByReturn.get(nextReturnIndex).returnedNanos() < nowNanos;
-                    nextReturnIndex++) {
-                raiseFloor(callsByReturn.get(nextReturnIndex));
+            while (!laterReturns.isEmpty() && laterReturns.getFirst().returnedNanos() < nowNanos) {
+                raiseFloor(laterReturns.removeFirst());
             }
         }
 
@@ -199,8 +190,7 @@ final class SessionChecker implements Checker {
                 Long reportedAtNanos = lastRollbackNanos.get(new SessionShard(session, shard));
                 if (reportedAtNanos != null
                         && call.invokedNanos() <= reportedAtNanos
-                        && history.placement()
-                                .mayOwn(shard, history.key(call).slot(), call.invokedNanos(), reportedAtNanos)) {
+                        && history.mayOwn(shard, call, reportedAtNanos)) {
                     return; // the call may have relied on data that the rollback removed
                 }
             }
@@ -220,12 +210,12 @@ final class SessionChecker implements Checker {
         }
 
         private boolean isRollbackReportedDuring(RecordedCall read, Floor floor) {
-
-            for (int i = nextRollbackIndex;
-                    i < rollbacks.size() && rollbacks.get(i).atNanos() <= read.returnedNanos();
-                    i++) {
-                if (rollbacks.get(i).session() == read.actor().session()
-                        && affectsKey(rollbacks.get(i), history.key(read), floor, read.returnedNanos())) {
+            for (ReportedRollback rollback : laterRollbacks) {
+                if (rollback.atNanos() > read.returnedNanos()) {
+                    break;
+                }
+                if (rollback.session() == read.actor().session()
+                        && affectsKey(rollback, history.key(read), floor, read.returnedNanos())) {
                     return true;
                 }
             }

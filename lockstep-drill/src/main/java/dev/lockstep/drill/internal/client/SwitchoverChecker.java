@@ -13,12 +13,7 @@ import java.util.List;
  * Checks that a switchover loses no acknowledged write, durable or not. It checks the list appends that returned while the shard had no
  * other fault. A pause of the application does not count as such a fault.
  */
-final class SwitchoverChecker implements Checker {
-    private final List<FaultWindow> faults;
-
-    SwitchoverChecker(List<FaultWindow> faults) {
-        this.faults = List.copyOf(faults);
-    }
+record SwitchoverChecker(List<FaultWindow> faults) implements Checker {
 
     /** Returns no finding if no switchover could be judged. */
     @Override
@@ -59,12 +54,7 @@ final class SwitchoverChecker implements Checker {
                 .filter(append -> append.returnedNanos() >= switchover.fromNanos()
                         && (append.returnedNanos() <= switchover.healedNanos()
                                 || wasFrozenDuring(switchover, append, history))
-                        && history.placement()
-                                .certainlyOwns(
-                                        switchover.shard(),
-                                        history.key(append).slot(),
-                                        append.invokedNanos(),
-                                        switchover.settledNanos()))
+                        && history.certainlyOwns(switchover.shard(), append, switchover.settledNanos()))
                 .toList();
     }
 

@@ -38,17 +38,14 @@ record CopierState(
         boolean sizesKnown = lanes.stream().allMatch(lane -> lane.snapshotTotal() > 0);
         double totalBytes =
                 lanes.stream().mapToLong(SyncProgress.Lane::snapshotTotal).sum();
+        long copiedBytes =
+                lanes.stream().mapToLong(SyncProgress.Lane::snapshotBytes).sum();
         return new CopierState(
                 lanes.stream()
                         .map(SyncProgress.Lane::phase)
                         .min(Comparator.naturalOrder())
                         .orElse(SyncProgress.Phase.CONNECTING),
-                sizesKnown
-                        ? lanes.stream()
-                                        .mapToLong(SyncProgress.Lane::snapshotBytes)
-                                        .sum()
-                                / totalBytes
-                        : -1,
+                sizesKnown ? copiedBytes / totalBytes : -1,
                 lanes.stream().mapToLong(SyncProgress.Lane::keys).sum(),
                 lanes.stream().mapToLong(SyncProgress.Lane::lagBytes).sum(),
                 lanes.stream().mapToLong(SyncProgress.Lane::lagMillis).max().orElse(0),

@@ -3,10 +3,8 @@ package dev.lockstep.drill.internal.copy;
 import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyResult;
 import dev.lockstep.drill.DrillListener;
-import dev.lockstep.drill.internal.copy.CopyFaultTable.Trait;
 import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
 import dev.lockstep.drill.internal.faults.DrillRunner;
-import dev.lockstep.drill.internal.faults.Waiter;
 import dev.lockstep.drill.internal.report.Formats;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -27,7 +25,6 @@ final class CopyCheckers implements DrillRunner.Checkers<CopyResult> {
     private final CopySide target;
     private final Copiers copiers;
     private final CopyTimeline timeline;
-    private final Waiter waiter;
     private final CopyFaults faults;
     private final Consumer<CopySide> beforeVerification;
     private final CopyVerifier verifier;
@@ -42,16 +39,15 @@ final class CopyCheckers implements DrillRunner.Checkers<CopyResult> {
         target = rig.target();
         copiers = rig.copiers();
         timeline = rig.timeline();
-        waiter = rig.waiter();
-        verifier = new CopyVerifier(source, target, waiter);
+        verifier = new CopyVerifier(source, target, rig.waiter());
     }
 
     @Override
     public CopyResult check(long lengthNanos) throws InterruptedException {
         DrillListener listener = rig.listener();
         listener.onPhase("waiting for the target to catch up");
-        boolean inSync = waiter.tryAwait(() -> copiers.state().inStep(), CopyFaults.LIVE_TIMEOUT);
-        long catchUpMillis = inSync ? (waiter.nanoClock().getAsLong() - lengthNanos) / 1_000_000 : -1;
+        boolean inSync = rig.waiter().tryAwait(() -> copiers.state().inStep(), CopyFaults.LIVE_TIMEOUT);
+        long catchUpMillis = inSync ? (rig.waiter().nowNanos() - lengthNanos) / 1_000_000 : -1;
         CopierState state = copiers.state();
 
         faults.failureReason().ifPresent(verifier::markInconclusive);
@@ -63,24 +59,21 @@ final class CopyCheckers implements DrillRunner.Checkers<CopyResult> {
                 : List.of("not caught up after " + Formats.duration(CopyFaults.LIVE_TIMEOUT) + " (" + state.describe()
                         + ")");
         verifier.add(CopyChecks.finding("in step at the end", 1, behind));
-        faults.emptySourceFault().findings().forEach(verifier::add);
+        faults.injector().emptySourceFault().findings().forEach(verifier::add);
         faults.injector().lagFaults().findings().forEach(verifier::add);
         if (settings.promotes()) {
             listener.onPhase("resharding, until the source is lost and the target promoted");
             List<String> servers = describeServers();
-            CopyResult.Struck loss = new CopyPromotion(source, target, copiers, waiter, verifier, rig.wallClockMillis())
-                    .run(settings.seed(), plan.has(Trait.ATOMIC_MIGRATION), timeline::onCopierKilled);
+            CopyResult.Struck loss = new CopyPromotion(rig, verifier).run();
             faults.injectedFaults().add(loss);
             return toResult(
                     servers, loss.healedNanos(), KeyspaceReader.readAll(target).size(), catchUpMillis, null);
         }
         listener.onPhase("cutting over");
-        CopyCutOver cutOver = new CopyCutOver(source, target, copiers, waiter, verifier);
-        CopyResult.CutOver cutOverResult = cutOver.run(plan.sourceAllowsPause(), plan.restrictions() == null, listener);
+        CopyCutOver cutOver = new CopyCutOver(rig, verifier);
+        CopyResult.CutOver cutOverResult = cutOver.run(plan.sourceAllowsPause(), plan.restrictions() == null);
         beforeVerification.accept(target);
         listener.onPhase("comparing keys by type");
-        // Three independent checks follow: a direct comparison, the writer's ledger of acknowledged writes, and
-        // lockstep verify.
         Map<String, KeyContent> inTarget = verifier.compare();
         verifier.checkLedger(inTarget);
         listener.onPhase("verifying");
@@ -102,7 +95,7 @@ final class CopyCheckers implements DrillRunner.Checkers<CopyResult> {
         verifier.add(restrictions.checkChangeDetection(copiers.get(0).keyByKeyReports()));
         verifier.add(faults.injector().keyByKeyFaults().finding());
         verifier.checkValues(valueMonitor);
-        long rate = WriteRate.perSecond(timeline.samples(), lengthNanos);
+        long rate = CopyResult.writesPerSecond(timeline.samples(), lengthNanos);
         if (rate < MIN_RATE_FRACTION * settings.rate()) {
             verifier.markInconclusive("the source accepted only " + rate + " of the requested " + settings.rate()
                     + " writes per second; use a less busy machine or a lower --rate");

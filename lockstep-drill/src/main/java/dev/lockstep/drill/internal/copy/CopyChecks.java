@@ -5,6 +5,7 @@ import dev.lockstep.drill.internal.copy.KeyspaceReader.KeyContent;
 import dev.lockstep.sync.verify.Difference;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -12,11 +13,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/**
- * The comparisons of a copy drill. They find where source and target differ, and where the target contradicts the ledger. Pure functions.
- *
- * <p>A check's result is a {@code Judged}: its name, the number of items checked, the number of violations, and some examples.
- */
+/** The comparisons of a copy drill. They find where source and target differ, and where the target contradicts the ledger. Pure functions. */
 final class CopyChecks {
 
     private static final int MAX_EVIDENCE = 8;
@@ -61,20 +58,11 @@ final class CopyChecks {
         if (inSource.expiresAtMillis() != inTarget.expiresAtMillis()) {
             return describeExpiry(inSource) + " in the source but " + describeExpiry(inTarget) + " in the target";
         }
-        int firstMismatch = 0;
-        while (firstMismatch
-                        < Math.min(
-                                inSource.elements().size(), inTarget.elements().size())
-                && inSource.elements()
-                        .get(firstMismatch)
-                        .equals(inTarget.elements().get(firstMismatch))) {
-            firstMismatch++;
-        }
+        int firstMismatch = Arrays.mismatch(
+                inSource.elements().toArray(), inTarget.elements().toArray());
         return "is a " + inSource.type() + " of length " + inSource.elements().size() + " in the source and "
                 + inTarget.elements().size() + " in the target; first difference: "
-                + quoteElement(inSource, firstMismatch)
-                + " vs. "
-                + quoteElement(inTarget, firstMismatch);
+                + quoteElement(inSource, firstMismatch) + " vs. " + quoteElement(inTarget, firstMismatch);
     }
 
     private static String describeExpiry(KeyContent content) {

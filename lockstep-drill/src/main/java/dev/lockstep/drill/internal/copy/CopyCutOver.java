@@ -49,6 +49,7 @@ final class CopyCutOver {
     private final CopySide target;
     private final Copiers copiers;
     private final Waiter waiter;
+    private final DrillListener listener;
     private final CopyVerifier verifier;
     private final List<String> steps = new CopyOnWriteArrayList<>();
     private final List<String> violations = new ArrayList<>();
@@ -57,11 +58,12 @@ final class CopyCutOver {
 
     private List<CompletableFuture<CopierExit>> restartedExits = List.of();
 
-    CopyCutOver(CopySource source, CopySide target, Copiers copiers, Waiter waiter, CopyVerifier verifier) {
-        this.source = source;
-        this.target = target;
-        this.copiers = copiers;
-        this.waiter = waiter;
+    CopyCutOver(CopyRig rig, CopyVerifier verifier) {
+        this.source = rig.source();
+        this.target = rig.target();
+        this.copiers = rig.copiers();
+        this.waiter = rig.waiter();
+        this.listener = rig.listener();
         this.verifier = verifier;
     }
 
@@ -71,8 +73,7 @@ final class CopyCutOver {
      * @param sourcePauses whether the source allows CLIENT PAUSE
      * @param sourceCloses whether it allows CONFIG SET, by which the cut-over closes it to writes
      */
-    CopyResult.CutOver run(boolean sourcePauses, boolean sourceCloses, DrillListener listener)
-            throws InterruptedException {
+    CopyResult.CutOver run(boolean sourcePauses, boolean sourceCloses) throws InterruptedException {
         for (LocalServer sentinel : source.side().deployment().sentinels()) {
             // A paused primary does not answer its Sentinels, so keep them from starting a failover.
             sentinel.command("SENTINEL", "SET", PRIMARY_NAME, "down-after-milliseconds", "" + SOURCE_PAUSE.toMillis());
@@ -80,9 +81,9 @@ final class CopyCutOver {
         source.writer().resumeWithoutCatchUp();
         // Disable automatic restarts, because each copier must exit after the cut-over.
         List<CompletableFuture<CopierExit>> exits = copiers.startFinalRuns();
-        long startNanos = nowNanos();
-        OrderedCutOver result = requestCutOver(sourceCloses, listener);
-        long endNanos = nowNanos();
+        long startNanos = waiter.nowNanos();
+        OrderedCutOver result = requestCutOver(sourceCloses);
+        long endNanos = waiter.nowNanos();
         boolean done = result != null && result.cutOver().done();
         Duration downtime = Duration.ZERO;
         if (result != null && done) {
@@ -126,32 +127,25 @@ final class CopyCutOver {
         return new CopyResult.CutOver(done, sourcePauses, Duration.ofNanos(endNanos - startNanos), downtime, steps);
     }
 
-    private long nowNanos() {
-        return waiter.nanoClock().getAsLong();
-    }
-
     /** Requests the cut-over, with the same network latency to the target as the copier. Returns null if the request fails or times out. */
-    private @Nullable OrderedCutOver requestCutOver(boolean sourceCloses, DrillListener listener)
-            throws InterruptedException {
-        long startNanos = nowNanos();
-        // A CutOverOrder is a cut-over request to the running copiers. hold() sets how long the source stays paused.
+    private @Nullable OrderedCutOver requestCutOver(boolean sourceCloses) throws InterruptedException {
+        long startNanos = waiter.nowNanos();
         CutOverOrder request = CutOverOrder.to(Deployment.parse(target.uri()))
                 .hold(SOURCE_PAUSE)
                 .leaveSourceOpen(!sourceCloses)
                 .listener(new CutOverListener() {
                     @Override
                     public void step(String line) {
-                        steps.add(Formats.timestamp(nowNanos() - startNanos) + " " + line);
+                        steps.add(Formats.timestamp(waiter.nowNanos() - startNanos) + " " + line);
                         listener.onPhase("cut-over: " + line.replaceAll("[ .]+$", ""));
                     }
 
                     @Override
                     public void stopTheWriters() {
-                        stopRequestedAtNanos.complete(nowNanos());
+                        stopRequestedAtNanos.complete(waiter.nowNanos());
                         source.writer().switchToPolling();
                     }
                 });
-        // give() submits the request to the copiers, and blocks until its result arrives.
         FutureTask<OrderedCutOver> requestTask = new FutureTask<>(request::give);
         Thread thread = Daemons.start("drill-order", requestTask);
         try {

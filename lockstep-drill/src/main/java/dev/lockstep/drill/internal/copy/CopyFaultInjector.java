@@ -44,30 +44,26 @@ final class CopyFaultInjector {
     private final MemberFaults memberFaults;
     private final LagFaults lagFaults;
     private final EmptySourceFault emptySourceFault;
-    /** The faults for a source that refuses PSYNC: broken change notifications, FLUSHDB and SWAPDB. */
     private final KeyByKeyFaults keyByKeyFaults;
 
     private final Waiter waiter;
     private final Consumer<CopierState> onCopierKilled;
 
-    /** @param onCopierKilled receives the last state of each copier that was killed */
-    CopyFaultInjector(
-            CopySource source,
-            CopySide target,
-            Copiers copiers,
-            EmptySourceFault emptySourceFault,
-            Waiter waiter,
-            Consumer<CopierState> onCopierKilled) {
-        this.onCopierKilled = onCopierKilled;
-        this.source = source;
-        this.target = target;
-        this.copiers = copiers;
-        this.copier = copiers.get(0);
-        this.memberFaults = new MemberFaults(copiers, waiter, onCopierKilled);
-        this.lagFaults = new LagFaults(source, target, waiter);
-        this.waiter = waiter;
-        this.emptySourceFault = emptySourceFault;
-        this.keyByKeyFaults = new KeyByKeyFaults(source, target, waiter);
+    CopyFaultInjector(CopyRig rig) {
+        source = rig.source();
+        target = rig.target();
+        copiers = rig.copiers();
+        copier = copiers.get(0);
+        waiter = rig.waiter();
+        onCopierKilled = rig.timeline()::onCopierKilled;
+        memberFaults = new MemberFaults(copiers, waiter, onCopierKilled);
+        lagFaults = new LagFaults(source, target, waiter);
+        emptySourceFault = new EmptySourceFault(source, target, copier, waiter, rig.wallClockMillis());
+        keyByKeyFaults = new KeyByKeyFaults(source, target, waiter);
+    }
+
+    EmptySourceFault emptySourceFault() {
+        return emptySourceFault;
     }
 
     MemberFaults memberFaults() {
@@ -91,7 +87,7 @@ final class CopyFaultInjector {
         if (planned.has(Trait.TARGETS_MEMBER)) {
             return injectIntoMember(planned);
         }
-        long startNanos = waiter.nanoClock().getAsLong();
+        long startNanos = waiter.nowNanos();
         SyncProgress.Phase phase = copiers.state().phase();
         Thread killerThread = Thread.ofPlatform().name("drill-killer").unstarted(() -> {
             try {
@@ -106,13 +102,12 @@ final class CopyFaultInjector {
         if (killsMeanwhile) {
             killerThread.start();
         }
-        // Record whether the source may lose acknowledged writes, so that the final checks allow for it.
         source.beforeFault(planned);
         String victim = injectAndHeal(planned);
         if (killsMeanwhile) {
             killerThread.join();
         }
-        long healedNanos = waiter.nanoClock().getAsLong();
+        long healedNanos = waiter.nowNanos();
         waiter.await(
                 () -> source.side().isHealthy(),
                 RECOVERY_TIMEOUT,
@@ -121,32 +116,21 @@ final class CopyFaultInjector {
                 target::isHealthy,
                 RECOVERY_TIMEOUT,
                 "the target has recovered from the fault '" + planned.fault().id() + "'");
-        return new CopyResult.Struck(
-                planned.fault(),
-                victim + (planned.alsoKillsCopier() ? ", and the copier" : ""),
-                phase,
-                startNanos,
-                healedNanos,
-                waiter.nanoClock().getAsLong());
+        String victims = victim + (planned.alsoKillsCopier() ? ", and the copier" : "");
+        return new CopyResult.Struck(planned.fault(), victims, phase, startNanos, healedNanos, waiter.nowNanos());
     }
 
     private CopyResult.Struck injectIntoMember(PlannedFault planned) throws InterruptedException {
         Copier member = copiers.get(planned.selector());
-        long startNanos = waiter.nanoClock().getAsLong();
+        long startNanos = waiter.nowNanos();
         SyncProgress.Phase phase = member.state().phase();
         String victim = injectAndHeal(planned);
-        long healedNanos = waiter.nanoClock().getAsLong();
+        long healedNanos = waiter.nowNanos();
         waiter.await(
                 () -> member.state().phase() != SyncProgress.Phase.CONNECTING,
                 RECOVERY_TIMEOUT,
                 "the sync process has resumed copying");
-        return new CopyResult.Struck(
-                planned.fault(),
-                victim,
-                phase,
-                startNanos,
-                healedNanos,
-                waiter.nanoClock().getAsLong());
+        return new CopyResult.Struck(planned.fault(), victim, phase, startNanos, healedNanos, waiter.nowNanos());
     }
 
     /** Returns a description of the victim for the report. */
@@ -208,7 +192,7 @@ final class CopyFaultInjector {
         for (LocalServer node : side.deployment().dataNodes()) {
             node.command("CLIENT", "KILL", "TYPE", targetsSource ? "replica" : "normal", "SKIPME", "yes");
         }
-        return "connections to every node of the " + (targetsSource ? "source" : "target");
+        return "connections to every node of the " + side.name();
     }
 
     private String killPrimary(CopySide side, PlannedFault planned) throws InterruptedException {
@@ -220,7 +204,7 @@ final class CopyFaultInjector {
                     RECOVERY_TIMEOUT,
                     "another node is promoted to replace " + side.label(primary));
         }
-        TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+        Thread.sleep(planned.duration());
         primary.restart();
         return side.label(primary);
     }
@@ -248,7 +232,7 @@ final class CopyFaultInjector {
         }
         try {
             side.deployment().link(primary, successor).cut();
-            TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+            Thread.sleep(planned.duration());
             primary.kill();
             waiter.await(
                     () -> side.isReplaced(primary),
@@ -276,8 +260,8 @@ final class CopyFaultInjector {
      * accept the loss.
      */
     private String rewindSource(PlannedFault planned) {
-        copier.setSourceLossPolicy(
-                Copier.SourceLossPolicy.ACCEPTED); // a small shard may lose more than half of its keys
+        // A small shard may lose more than half of its keys.
+        copier.setSourceLossPolicy(Copier.SourceLossPolicy.ACCEPTED);
         return restartWithTruncatedAof(source.side(), planned.selector());
     }
 
@@ -306,7 +290,7 @@ final class CopyFaultInjector {
         LocalServer node = nodes.get(planned.selector() % nodes.size());
         node.pause();
         try {
-            TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+            Thread.sleep(planned.duration());
         } finally {
             node.resume();
         }
@@ -385,7 +369,7 @@ final class CopyFaultInjector {
                 .moveSlots(range.from(), range.to(), slots)
                 .atomically()
                 .startHeld();
-        TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+        Thread.sleep(planned.duration());
         end.accept(migration);
         return new Move(range.from(), range.to(), slots).describe(side);
     }

@@ -9,7 +9,7 @@ import java.util.Set;
 
 /**
  * The range of durations and the traits of each fault of the copy drill. {@code CopyFaultInjector} has its action, and
- * {@code CopyFaultRequirements} the topologies that it needs.
+ * {@link CopyFault#appliesTo} the topologies that it needs.
  */
 final class CopyFaultTable {
 

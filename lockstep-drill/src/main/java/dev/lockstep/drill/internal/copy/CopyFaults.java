@@ -27,12 +27,9 @@ final class CopyFaults implements DrillRunner.Faults {
 
     static final Duration LIVE_TIMEOUT = Duration.ofMinutes(2);
 
-    private final CopyDrillSettings settings;
-    private final CopyPlan plan;
+    private final CopyRig rig;
     private final Copiers copiers;
-    private final CopyTimeline timeline;
     private final Waiter waiter;
-    private final EmptySourceFault emptySourceFault;
     private final CopyFaultInjector injector;
     private final List<CopyResult.Struck> injectedFaults = new CopyOnWriteArrayList<>();
     private final List<String> liveTimeouts = new CopyOnWriteArrayList<>();
@@ -40,15 +37,10 @@ final class CopyFaults implements DrillRunner.Faults {
     private @Nullable String failureReason;
 
     CopyFaults(CopyRig rig) {
-        settings = rig.settings();
-        plan = rig.plan();
+        this.rig = rig;
         copiers = rig.copiers();
-        timeline = rig.timeline();
         waiter = rig.waiter();
-        emptySourceFault =
-                new EmptySourceFault(rig.source(), rig.target(), copiers.get(0), waiter, rig.wallClockMillis());
-        injector = new CopyFaultInjector(
-                rig.source(), rig.target(), copiers, emptySourceFault, waiter, timeline::onCopierKilled);
+        injector = new CopyFaultInjector(rig);
     }
 
     @Override
@@ -69,7 +61,7 @@ final class CopyFaults implements DrillRunner.Faults {
         ExecutorService threads = Executors.newCachedThreadPool(
                 Thread.ofPlatform().name("drill-faults").daemon().factory());
         try {
-            List<Callable<Boolean>> tracks = plan.tracks().stream()
+            List<Callable<Boolean>> tracks = rig.plan().tracks().stream()
                     .<Callable<Boolean>>map(track -> () -> {
                         runTrack(track);
                         return true;
@@ -82,8 +74,8 @@ final class CopyFaults implements DrillRunner.Faults {
             throw e.getCause() instanceof RuntimeException cause ? cause : new IllegalStateException(e.getCause());
         } finally {
             threads.shutdownNow();
-            threads.awaitTermination(
-                    LIVE_TIMEOUT.toSeconds(), TimeUnit.SECONDS); // or a fault could start a copier after the end
+            // Wait, or a fault could start a copier after the end.
+            threads.awaitTermination(LIVE_TIMEOUT.toSeconds(), TimeUnit.SECONDS);
         }
     }
 
@@ -103,15 +95,15 @@ final class CopyFaults implements DrillRunner.Faults {
                         () -> awaited.stream().anyMatch(copier -> copier.state().isLive()));
                 TimeUnit.NANOSECONDS.sleep(planned.delay().toNanos());
             }
-            timeline.onFault(planned.fault());
+            rig.timeline().onFault(planned.fault());
             injectedFaults.add(injector.inject(planned));
         }
     }
 
     /** Whether the full copy has reached this fraction, or is already complete. */
     private boolean hasCopiedFraction(CopierState state, double fraction) {
-        // part() is the copied fraction of the snapshots. It is negative if their sizes are unknown; then estimate
-        // from the number of keys.
+        CopyDrillSettings settings = rig.settings();
+        // If the sizes of the snapshots are unknown, estimate from the number of keys.
         boolean reached = state.part() >= 0
                 ? state.part() >= fraction
                 : state.keys() >= fraction * settings.keys() / settings.members();
@@ -140,10 +132,6 @@ final class CopyFaults implements DrillRunner.Faults {
 
     List<String> liveTimeouts() {
         return liveTimeouts;
-    }
-
-    EmptySourceFault emptySourceFault() {
-        return emptySourceFault;
     }
 
     CopyFaultInjector injector() {

@@ -29,7 +29,6 @@ record CopyPlan(
         List<PlannedFault> faults,
         @Nullable SourceWithoutPsync restrictions) {
 
-    /** The phase of the copy in which a fault is injected. */
     enum InjectionPhase {
         /** While the snapshot is being copied. */
         FULL_COPY,
@@ -54,6 +53,10 @@ record CopyPlan(
             Duration duration,
             int selector,
             boolean alsoKillsCopier) {
+
+        static PlannedFault whileLive(CopyFault fault, Duration delay, Duration duration, int selector) {
+            return new PlannedFault(fault, InjectionPhase.LIVE, 0, delay, duration, selector, false);
+        }
 
         boolean has(Trait trait) {
             return CopyFaultTable.of(fault).has(trait);
@@ -155,16 +158,12 @@ record CopyPlan(
         Duration pause = settings.duration().dividedBy(2L * remaining.size());
         List<PlannedFault> faults = new ArrayList<>();
         while (!remaining.isEmpty()) {
-            // Random order, a delay of 20% to 180% of the average pause, a duration below 800 ms, and no extra kill of
-            // the copier.
-            faults.add(new PlannedFault(
+            // Random order, a delay of 20% to 180% of the average pause, and a duration below 800 ms.
+            faults.add(PlannedFault.whileLive(
                     remaining.remove(random.nextInt(remaining.size())),
-                    InjectionPhase.LIVE,
-                    0,
                     pause.multipliedBy(20L + random.nextInt(160)).dividedBy(100),
                     Duration.ofMillis(random.nextInt(800)),
-                    random.nextInt(1_000),
-                    false));
+                    random.nextInt(1_000)));
         }
         Kind unshardedKind = commandsRenamed ? Kind.STANDALONE : Kind.SENTINEL;
         return new CopyPlan(sharded ? Kind.CLUSTER : unshardedKind, Kind.STANDALONE, distances, faults, restrictions);
@@ -192,14 +191,8 @@ record CopyPlan(
                     Duration freezeDuration = random.nextInt(3) == 0
                             ? LONGER_THAN_LEASE
                             : randomDuration(CopyFault.FREEZE_MEMBER, random);
-                    faults.add(new PlannedFault(
-                            CopyFault.FREEZE_MEMBER,
-                            InjectionPhase.LIVE,
-                            0,
-                            Duration.ofMillis(200),
-                            freezeDuration,
-                            member,
-                            false));
+                    faults.add(PlannedFault.whileLive(
+                            CopyFault.FREEZE_MEMBER, Duration.ofMillis(200), freezeDuration, member));
                     delayMillis = Math.max(500, delayMillis - freezeDuration.toMillis());
                 }
                 // With a chance of 1 in 3, the very first fault happens during the full copy.
@@ -266,7 +259,7 @@ record CopyPlan(
     private static List<CopyFault> applicableFaults(CopyDrillSettings settings, Kind source, Kind target) {
         return settings.faults().stream()
                 .filter(fault -> fault != CopyFault.RESHARD_AND_PROMOTE)
-                .filter(fault -> CopyFaultRequirements.isApplicable(fault, source, target))
+                .filter(fault -> fault.appliesTo(source, target))
                 .sorted()
                 .toList();
     }
@@ -295,7 +288,7 @@ record CopyPlan(
         List<PlannedFault> later = faults.subList(faults.indexOf(exchange) + 1, faults.size());
         List<Kind> possible = KINDS.stream()
                 .filter(kind -> later.stream()
-                        .allMatch(planned -> CopyFaultRequirements.isApplicable(planned.fault(), kind, target)))
+                        .allMatch(planned -> planned.fault().appliesTo(kind, target)))
                 .toList();
         return possible.get(exchange.selector() % possible.size());
     }

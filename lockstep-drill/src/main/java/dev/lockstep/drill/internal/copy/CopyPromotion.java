@@ -24,7 +24,6 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
@@ -58,41 +57,31 @@ final class CopyPromotion {
         }
     }
 
+    private final CopyRig rig;
     private final CopySource source;
     private final CopySide target;
     private final Copiers copiers;
     private final Waiter waiter;
     private final CopyVerifier verifier;
-    private final LongSupplier wallClockMillis;
     private final AtomicInteger movedSlots = new AtomicInteger();
     private final List<Thread> threads = new ArrayList<>();
     private volatile boolean isSourceLost;
     private volatile boolean hasFailed;
 
-    CopyPromotion(
-            CopySource source,
-            CopySide target,
-            Copiers copiers,
-            Waiter waiter,
-            CopyVerifier verifier,
-            LongSupplier wallClockMillis) {
-        this.source = source;
-        this.target = target;
-        this.copiers = copiers;
-        this.waiter = waiter;
+    CopyPromotion(CopyRig rig, CopyVerifier verifier) {
+        this.rig = rig;
+        this.source = rig.source();
+        this.target = rig.target();
+        this.copiers = rig.copiers();
+        this.waiter = rig.waiter();
         this.verifier = verifier;
-        this.wallClockMillis = wallClockMillis;
     }
 
-    /**
-     * Adds its findings to the verifier.
-     *
-     * @param isAtomic whether the slots move by atomic migrations
-     * @param onCopierKilled receives the last state of each copier that is killed
-     */
-    CopyResult.Struck run(long seed, boolean isAtomic, Consumer<CopierState> onCopierKilled)
-            throws InterruptedException {
-        SplittableRandom random = new SplittableRandom(seed).split();
+    /** Adds its findings to the verifier. */
+    CopyResult.Struck run() throws InterruptedException {
+        SplittableRandom random = new SplittableRandom(rig.settings().seed()).split();
+        boolean isAtomic = rig.plan().has(CopyFaultTable.Trait.ATOMIC_MIGRATION);
+        LongSupplier wallClockMillis = rig.wallClockMillis();
         LocalDeployment deployment = source.side().deployment();
         List<LocalServer> primaries = new ArrayList<>(deployment.primaries());
         LocalServer from = primaries.remove(random.nextInt(primaries.size()));
@@ -104,7 +93,7 @@ final class CopyPromotion {
         waiter.await(() -> keys.areCopied(target), COPY_TIMEOUT, "the target has the keys that will move");
         source.writer().resumeWithoutCatchUp();
 
-        long startNanos = waiter.nanoClock().getAsLong();
+        long startNanos = waiter.nowNanos();
         SyncProgress.Phase phase = copiers.state().phase();
         // A copier reads the replicas, unless it copies key by key. A paused target leaves writes of both shards in the
         // spools.
@@ -135,9 +124,9 @@ final class CopyPromotion {
         if (copierFault == CopierFault.RUNNING) {
             copiers.startFinalRuns();
         } else {
-            copiers.all().forEach(copier -> onCopierKilled.accept(copier.kill()));
+            copiers.all().forEach(copier -> rig.timeline().onCopierKilled(copier.kill()));
         }
-        long lostNanos = waiter.nanoClock().getAsLong();
+        long lostNanos = waiter.nowNanos();
         source.writer().abort();
         for (Thread thread : threads) {
             thread.interrupt();
@@ -152,7 +141,7 @@ final class CopyPromotion {
                 phase,
                 startNanos,
                 lostNanos,
-                waiter.nanoClock().getAsLong());
+                waiter.nowNanos());
     }
 
     @FunctionalInterface

@@ -39,8 +39,6 @@ record CopyRig(
         if (hasSeveralMembers() && !settings.promotes()) {
             duplicateMonitor.start();
         }
-        // Only a source that refuses PSYNC has this monitor. It checks that the target shows only values that the
-        // source had.
         KnownValueMonitor valueMonitor = source.valueMonitor();
         if (valueMonitor != null) {
             valueMonitor.start(target.deployment().primary());

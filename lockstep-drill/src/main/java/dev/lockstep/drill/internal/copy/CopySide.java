@@ -7,6 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.Plural;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -17,34 +18,21 @@ import org.jspecify.annotations.Nullable;
 /**
  * The local Redis servers that form either the source or the target of a copy drill. Starts the servers, optionally with simulated latency,
  * and checks their health.
+ *
+ * @param restrictions null if the servers allow PSYNC
  */
-final class CopySide implements DrillRunner.Resource {
+record CopySide(
+        String name,
+        Kind kind,
+        int shards,
+        LocalDeployment deployment,
+        Duration roundTrip,
+        @Nullable SourceWithoutPsync restrictions)
+        implements DrillRunner.Resource {
 
     static final String PASSWORD = "drill";
     static final int DEFAULT_SHARDS = 3;
     private static final String TIMEOUT_QUERY = "?connectTimeout=3s&socketTimeout=2s";
-
-    private final String name;
-    private final Kind kind;
-    private final int shards;
-    private final LocalDeployment deployment;
-    private final Duration roundTrip;
-    private final @Nullable SourceWithoutPsync restrictions;
-
-    private CopySide(
-            String name,
-            Kind kind,
-            int shards,
-            LocalDeployment deployment,
-            Duration roundTrip,
-            @Nullable SourceWithoutPsync restrictions) {
-        this.roundTrip = roundTrip;
-        this.restrictions = restrictions;
-        this.name = name;
-        this.kind = kind;
-        this.shards = kind == Kind.CLUSTER ? shards : 1;
-        this.deployment = deployment;
-    }
 
     /**
      * Starts the servers.
@@ -68,7 +56,6 @@ final class CopySide implements DrillRunner.Resource {
             case SENTINEL -> LocalRedis.sentinel().quickDemotion(true);
             case CLUSTER -> LocalRedis.cluster().shards(shards).replicas(1);
         };
-        // links() puts a proxy in front of each server. distance(), below, makes those proxies add latency.
         builder.password(PASSWORD).links(proxied || !roundTrip.isZero());
         if (serverBin != null) {
             builder.serverBin(serverBin);
@@ -83,7 +70,7 @@ final class CopySide implements DrillRunner.Resource {
         if (!roundTrip.isZero()) {
             deployment.distance(roundTrip);
         }
-        return new CopySide(name, kind, shards, deployment, roundTrip, restrictions);
+        return new CopySide(name, kind, kind == Kind.CLUSTER ? shards : 1, deployment, roundTrip, restrictions);
     }
 
     /** Adds this delay to each direction of the simulated latency. */
@@ -96,16 +83,6 @@ final class CopySide implements DrillRunner.Resource {
         if (!roundTrip.isZero()) {
             deployment.distance(Duration.ZERO);
         }
-    }
-
-    LocalDeployment deployment() {
-        return deployment;
-    }
-
-    /** Null if the servers allow PSYNC. */
-    @Nullable
-    SourceWithoutPsync restrictions() {
-        return restrictions;
     }
 
     /** The URI for the process that runs {@code sync}. If the servers refuse PSYNC, the URI names the restricted ACL user. */
@@ -121,14 +98,6 @@ final class CopySide implements DrillRunner.Resource {
         return address + TIMEOUT_QUERY + (fragmentStart < 0 ? "" : uri.substring(fragmentStart));
     }
 
-    Kind kind() {
-        return kind;
-    }
-
-    int shards() {
-        return shards;
-    }
-
     /** Such as {@code source node-2}. */
     String label(LocalServer server) {
         return name + " " + server.name();
@@ -138,18 +107,17 @@ final class CopySide implements DrillRunner.Resource {
     List<String> description() {
         List<String> lines = new ArrayList<>();
         int replicasPerShard = deployment.dataNodes().size() / shards() - 1;
-        String replicas = replicasPerShard + (replicasPerShard == 1 ? " replica" : " replicas");
-        lines.add(deployment.serverVersion() + ", "
-                + switch (kind) {
-                    case STANDALONE -> "one server";
-                    case SENTINEL -> "1 primary, " + replicas + ", 3 Sentinels, quorum 2";
-                    case CLUSTER -> "a cluster of " + shards + " shards, each with 1 primary and " + replicas;
-                }
-                + (restrictions == null
-                        ? ""
-                        : restrictions.commandsRenamed()
-                                ? "; PSYNC is disabled by rename-command"
-                                : "; PSYNC is denied by an ACL"));
+        String replicas = Plural.of(replicasPerShard, "replica");
+        String layout = switch (kind) {
+            case STANDALONE -> "one server";
+            case SENTINEL -> "1 primary, " + replicas + ", 3 Sentinels, quorum 2";
+            case CLUSTER -> "a cluster of " + shards + " shards, each with 1 primary and " + replicas;
+        };
+        if (restrictions != null) {
+            String refusal = restrictions.commandsRenamed() ? "disabled by rename-command" : "denied by an ACL";
+            layout += "; PSYNC is " + refusal;
+        }
+        lines.add(deployment.serverVersion() + ", " + layout);
         lines.addAll(deployment.nonDefaultSettings());
         return lines;
     }

@@ -37,9 +37,7 @@ final class CopySource implements DrillRunner.Resource {
         this.plan = plan;
         this.settings = settings;
         this.waiter = waiter;
-        // restrictions() is non-null if the source refuses PSYNC; only then is the monitor needed. Its argument says
-        // whether a failover may bring back older values. A source whose PSYNC is renamed has no replicas, and cannot
-        // fail over.
+        // A source whose PSYNC is renamed has no replicas, so no failover can bring back older values.
         this.valueMonitor = plan.restrictions() == null
                 ? null
                 : new KnownValueMonitor(!plan.restrictions().commandsRenamed());

@@ -40,7 +40,6 @@ final class CopyVerifier {
     private final CopySource source;
     private final CopySide target;
     private final Waiter waiter;
-    /** The result of each check: how many items were checked ({@code judged}), and how many were wrong ({@code found}). */
     private final List<Judged> findings = new ArrayList<>();
 
     private final List<String> inconclusiveReasons = new CopyOnWriteArrayList<>();
@@ -136,14 +135,12 @@ final class CopyVerifier {
     /** Runs {@code lockstep verify}, the product's own comparison of two deployments. */
     void verify() throws InterruptedException {
         try {
-            // patience() limits how long differing keys are rechecked, and named() how many of them are listed.
             VerifyResult result = Verify.between(
                             Deployment.parse(source.side().deployment().uri()),
                             Deployment.parse(target.deployment().uri()))
                     .patience(VERIFY_SETTLE_TIMEOUT)
                     .named(MAX_REPORTED_KEYS)
                     .run();
-            // functions() describes the Redis function libraries that differ.
             List<String> evidence = new ArrayList<>(result.functions());
             result.differences().forEach(difference -> evidence.add(CopyChecks.describe(difference)));
             add(new Judged(

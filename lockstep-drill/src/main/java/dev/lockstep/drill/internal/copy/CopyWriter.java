@@ -123,12 +123,12 @@ final class CopyWriter implements AutoCloseable {
 
     /** Retries, because servers that have just started on a busy machine may not answer in time. */
     private static Lockstep connectWithRetries(Lockstep.Builder builder, Waiter waiter) {
-        long deadlineNanos = waiter.nanoClock().getAsLong() + CONNECT_TIMEOUT.toNanos();
+        long deadlineNanos = waiter.nowNanos() + CONNECT_TIMEOUT.toNanos();
         while (true) {
             try {
                 return builder.connect();
             } catch (TopologyException e) {
-                if (waiter.nanoClock().getAsLong() > deadlineNanos) {
+                if (waiter.nowNanos() > deadlineNanos) {
                     throw e;
                 }
             }
@@ -162,7 +162,7 @@ final class CopyWriter implements AutoCloseable {
 
     /** Sends batches at the configured rate until stopped. After {@link #switchToPolling}, sends only polls. */
     private void writeLoop() {
-        long startNanos = waiter.nanoClock().getAsLong();
+        long startNanos = waiter.nowNanos();
         long acknowledgedAtStart = ledger.countAcknowledged();
         int batchSize = workload.isKeyByKey() ? Math.min(KEY_BY_KEY_BATCH_SIZE, writesPerSecond / 10) : BATCH_SIZE;
         try {
@@ -181,7 +181,7 @@ final class CopyWriter implements AutoCloseable {
                 long completed =
                         workload.isKeyByKey() ? ledger.countAcknowledged() - acknowledgedAtStart : sent + batchSize;
                 long nextBatchNanos = startNanos + completed * TimeUnit.SECONDS.toNanos(1) / writesPerSecond;
-                long nowNanos = waiter.nanoClock().getAsLong();
+                long nowNanos = waiter.nowNanos();
                 if (workload.isKeyByKey() && catchUpEnabled) {
                     // Keep the original schedule, so that batches follow quickly until the writer has caught up.
                     behindSchedule = nextBatchNanos < nowNanos;
@@ -220,7 +220,6 @@ final class CopyWriter implements AutoCloseable {
                 source.primary().within(TIMEOUT).async();
         List<CompletableFuture<?>> replies = new ArrayList<>();
         for (CopyWrite write : batch) {
-            // parts() holds the commands of a MULTI/EXEC transaction, and is empty for a single command.
             replies.add(write.parts().isEmpty() ? send(primary, write) : runTransaction(write));
         }
         for (int i = 0; i < replies.size(); i++) {

@@ -9,7 +9,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
@@ -72,7 +71,7 @@ final class EmptySourceFault {
                             || !keysLostInTarget(before).isEmpty(),
                     TIMEOUT);
             boolean handled = waiter.tryAwait(() -> isLossHandled(primary, refusalsBefore), RECHECK_TIMEOUT);
-            TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+            Thread.sleep(planned.duration());
             findings.add(CopyChecks.emptySourceFinding(before.size(), keysLostInTarget(before), handled));
             source.fill(); // otherwise later faults would find little data
         } finally {

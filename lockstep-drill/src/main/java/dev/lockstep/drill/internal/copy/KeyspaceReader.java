@@ -78,12 +78,8 @@ final class KeyspaceReader {
         ScanCursor cursor = ScanCursor.INITIAL;
         do {
             KeyScanCursor<String> page = await(connection.async().scan(cursor, ScanArgs.Builder.limit(SCAN_COUNT)));
-            read(
-                    supportsExpireTime,
-                    connection,
-                    page.getKeys().stream().distinct().toList(),
-                    prefix,
-                    contents);
+            List<String> keys = page.getKeys().stream().distinct().toList();
+            read(supportsExpireTime, connection, keys, prefix, contents);
             cursor = page;
         } while (!cursor.isFinished());
         return contents;
@@ -122,13 +118,13 @@ final class KeyspaceReader {
     private static void forEachDatabase(CopySide side, DatabaseTask task) {
         RedisClient client = RedisClient.create();
         try {
-            side.deployment()
-                    .primaries()
-                    .forEach(primary -> databases(primary).forEach(database -> {
-                        try (StatefulRedisConnection<String, String> connection = connect(client, primary, database)) {
-                            task.read(connection, primary.port(), database == 0 ? "" : "db" + database + " ");
-                        }
-                    }));
+            for (LocalServer primary : side.deployment().primaries()) {
+                for (int database : databases(primary)) {
+                    try (StatefulRedisConnection<String, String> connection = connect(client, primary, database)) {
+                        task.read(connection, primary.port(), database == 0 ? "" : "db" + database + " ");
+                    }
+                }
+            }
         } finally {
             client.shutdown(Duration.ZERO, Duration.ofSeconds(1));
         }

@@ -67,15 +67,17 @@ final class LagFaults {
 
         return inject(
                 planned,
-                "delayed the links to the " + (side == target ? "target" : "source"),
+                "delayed the links to the " + side.name(),
                 () -> side.setExtraDelay(planned.duration()),
                 () -> side.setExtraDelay(Duration.ZERO));
     }
 
     /** Renews the keys before and during a fault, and compares them after it. Returns the fault's description. */
     String inject(PlannedFault planned, String victim, Runnable start, Runnable heal) throws InterruptedException {
-        List<LocalServer> owners =
-                IntStream.range(0, SESSIONS).mapToObj(this::ownerOf).toList();
+        LocalDeployment deployment = source.side().deployment();
+        List<LocalServer> owners = IntStream.range(0, SESSIONS)
+                .mapToObj(i -> deployment.primary(SlotHash.getSlot(session(i))))
+                .toList();
         keepRenewing(owners, TTL);
         start.run();
         try {
@@ -94,14 +96,9 @@ final class LagFaults {
         return victim + " for " + Formats.duration(planned.duration());
     }
 
-    private LocalServer ownerOf(int index) {
-        LocalDeployment deployment = source.side().deployment();
-        return source.side().shards() > 1 ? deployment.primary(SlotHash.getSlot(session(index))) : deployment.primary();
-    }
-
     private void keepRenewing(List<LocalServer> owners, Duration duration) throws InterruptedException {
-        long startNanos = waiter.nanoClock().getAsLong();
-        while (waiter.nanoClock().getAsLong() - startNanos < duration.toNanos()) {
+        long startNanos = waiter.nowNanos();
+        while (waiter.nowNanos() - startNanos < duration.toNanos()) {
             renew(owners, TTL);
             Thread.sleep(RENEWAL_INTERVAL_MILLIS);
         }

@@ -13,7 +13,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -52,7 +51,7 @@ final class MemberFaults {
     String kill(PlannedFault planned) throws InterruptedException {
         Copier copier = copiers.get(planned.selector());
         onCopierKilled.accept(copier.kill());
-        TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+        Thread.sleep(planned.duration());
         copier.start();
         return memberName(planned);
     }
@@ -66,7 +65,7 @@ final class MemberFaults {
     String freeze(PlannedFault planned) throws InterruptedException {
         Runnable thaw = copiers.get(planned.selector()).freeze();
         try {
-            TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+            Thread.sleep(planned.duration());
         } finally {
             thaw.run();
         }
@@ -79,7 +78,7 @@ final class MemberFaults {
      */
     String supersede(PlannedFault planned) throws InterruptedException {
         Copier copier = copiers.get(planned.selector());
-        long startNanos = waiter.nanoClock().getAsLong();
+        long startNanos = waiter.nowNanos();
         Runnable thaw = copier.freeze();
         CompletableFuture<CopierExit> supersededExit;
         try {
@@ -89,11 +88,11 @@ final class MemberFaults {
                     () -> copier.state().phase() != SyncProgress.Phase.CONNECTING,
                     TIMEOUT,
                     "the replacement for " + processName(planned) + " has started");
-            TimeUnit.MILLISECONDS.sleep(planned.duration().toMillis());
+            Thread.sleep(planned.duration());
         } finally {
             thaw.run();
         }
-        long frozenNanos = waiter.nanoClock().getAsLong() - startNanos;
+        long frozenNanos = waiter.nowNanos() - startNanos;
         supersededCount.incrementAndGet();
         // The resumed process must exit, and report that it was replaced, unless it had not yet begun to copy.
         if (!waiter.tryAwait(supersededExit::isDone, TIMEOUT)) {

@@ -1,15 +1,13 @@
 package dev.lockstep.drill.internal.copy;
 
-import dev.lockstep.drill.CopyDrillSettings.Kind;
 import dev.lockstep.drill.CopyResult;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.PromotionResult;
 import dev.lockstep.topology.SlotRange;
-import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.sync.RedisCommands;
-import java.nio.charset.StandardCharsets;
+import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -49,12 +47,8 @@ final class MovingKeys {
     MovingKeys(List<Integer> slots) {
         this.slots = slots;
         for (int tag = 0; !tagsBySlot.keySet().containsAll(slots); tag++) {
-            tagsBySlot.putIfAbsent(slotOf(Integer.toString(tag)), tag);
+            tagsBySlot.putIfAbsent(SlotHash.getSlot(Integer.toString(tag)), tag);
         }
-    }
-
-    private static int slotOf(String key) {
-        return KeySlot.of(key.getBytes(StandardCharsets.UTF_8));
     }
 
     private String key(int slot, String kind, int index) {
@@ -116,13 +110,7 @@ final class MovingKeys {
     private long countResting(CopySide target, int slot) {
         String[] command =
                 Stream.concat(Stream.of("EXISTS"), restingKeys(slot).stream()).toArray(String[]::new);
-        return (Long) Objects.requireNonNull(ownerOf(target, slot).command(command));
-    }
-
-    private static LocalServer ownerOf(CopySide target, int slot) {
-        return target.kind() == Kind.CLUSTER
-                ? target.deployment().primary(slot)
-                : target.deployment().primary();
+        return (Long) Objects.requireNonNull(target.deployment().primary(slot).command(command));
     }
 
     /** Looks for the resting keys of the last few slots that have moved, and of the one that is moving. */
@@ -146,11 +134,10 @@ final class MovingKeys {
             Map<LocalServer, RedisCommands<String, String>> connections = new HashMap<>();
             Map<Integer, RedisCommands<String, String>> owners = new HashMap<>();
             for (int slot : slots) {
-                owners.put(
-                        slot,
-                        connections.computeIfAbsent(
-                                ownerOf(target, slot),
-                                node -> KeyspaceReader.connect(client, node, 0).sync()));
+                RedisCommands<String, String> owner = connections.computeIfAbsent(
+                        target.deployment().primary(slot),
+                        node -> KeyspaceReader.connect(client, node, 0).sync());
+                owners.put(slot, owner);
             }
             return check(owners, promotion);
         } finally {
@@ -161,7 +148,7 @@ final class MovingKeys {
     private CopyResult.Judged check(Map<Integer, RedisCommands<String, String>> owners, PromotionResult promotion) {
         List<String> wrong = new ArrayList<>();
         versionsByKey.forEach((key, versions) -> {
-            int slot = slotOf(key);
+            int slot = SlotHash.getSlot(key);
             long promisedMillis = promisedMillis(promotion, slot);
             int first = 0;
             while (first + 1 < versions.size() && versions.get(first + 1).acknowledgedMillis() < promisedMillis) {

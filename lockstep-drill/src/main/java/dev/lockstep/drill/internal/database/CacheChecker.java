@@ -30,7 +30,6 @@ import org.jspecify.annotations.Nullable;
 final class CacheChecker {
     private final CacheHistory history;
     private final Promise promise;
-    /** Decides which stale reads from a database replica are tolerated. */
     private final ReplicaReadExemption exemption;
     /**
      * Sorted by start time, latest first. Empty unless the guarantee starts at the invalidation ({@code SINCE_NOTIFIED}), since no other

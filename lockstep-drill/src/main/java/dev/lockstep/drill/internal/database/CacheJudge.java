@@ -26,9 +26,6 @@ import org.jspecify.annotations.Nullable;
  * Derives the verdict and the statistics of one database cache from the reads and commits that a drill has recorded. The verdict is INVALID
  * if the cache broke its <em>promise</em> or a writer thread never recovered, UNKNOWN if there is too little evidence, and VALID otherwise.
  * A pure function.
- *
- * <p>A {@code Finding} holds one kind of violation ({@code what}), its occurrences ({@code found}), and the number of items checked
- * ({@code judged}).
  */
 final class CacheJudge {
     /** If more than one in this many calls fails, the cache may have kept its promise by refusing calls. */

@@ -86,8 +86,6 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
     void start(long originNanos, List<String> tags) throws Exception {
         this.originNanos = originNanos;
         for (CacheRun run : runs) {
-            // The probes measure, for each shard, the periods in which a Redis failover may have lost cache
-            // invalidations.
             run.addGapProbes(tags);
         }
         runs.forEach(CacheRun::start);
@@ -103,7 +101,6 @@ final class CacheProgram implements PodMain.Program<CacheRun.Status> {
         runs.forEach(CacheRun::wakeWorkers);
     }
 
-    /** See {@link CacheRun#startReadBurst}. */
     void startReadBurst() {
         runs.forEach(CacheRun::startReadBurst);
     }

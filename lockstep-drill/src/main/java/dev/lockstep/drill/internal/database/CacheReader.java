@@ -59,8 +59,8 @@ final class CacheReader {
                     Thread.currentThread().getName(),
                     ItemLoader.origin(value).intern())); // so that each distinct text is serialized only once
         }
-        counters.reads().add(rows.size());
-        counters.calls().increment();
+        counters.rowsRead.add(rows.size());
+        counters.calls.increment();
         return true;
     }
 
@@ -79,7 +79,7 @@ final class CacheReader {
         // Readers share the cache's counter. Atomically claim one of its increments, which fails if other calls have
         // claimed them all.
         return count > countBefore
-                && counters.claimedReplicaLoads().getAndUpdate(claimed -> claimed < count ? claimed + 1 : claimed)
+                && counters.claimedReplicaLoads.getAndUpdate(claimed -> claimed < count ? claimed + 1 : claimed)
                         < count;
     }
 

@@ -38,30 +38,19 @@ import org.jspecify.annotations.Nullable;
  */
 final class CacheRun {
 
-    /**
-     * The counters that all readers and writers share.
-     *
-     * @param reads rows that were read
-     * @param lastTransactionId the last ID that this pod assigned; no two pods use the same ID
-     * @param claimedReplicaLoads the cache counts its loads from a database replica; this is how many of them the readers have matched to
-     *     their own reads
-     */
-    record Counters(
-            LongAdder calls,
-            LongAdder reads,
-            LongAdder failed,
-            Queue<Failure> failures,
-            AtomicLong lastTransactionId,
-            AtomicLong claimedReplicaLoads) {
+    /** The counters that all readers and writers share. */
+    static final class Counters {
+        final LongAdder calls = new LongAdder();
+        final LongAdder rowsRead = new LongAdder();
+        final LongAdder failed = new LongAdder();
+        final Queue<Failure> failures = new ConcurrentLinkedQueue<>();
+        /** The last ID that this pod assigned; no two pods use the same ID. */
+        final AtomicLong lastTransactionId;
+        /** The cache counts its loads from a database replica; this is how many of them the readers have matched to their own reads. */
+        final AtomicLong claimedReplicaLoads = new AtomicLong();
 
         Counters(int pod) {
-            this(
-                    new LongAdder(),
-                    new LongAdder(),
-                    new LongAdder(),
-                    new ConcurrentLinkedQueue<>(),
-                    new AtomicLong(pod),
-                    new AtomicLong());
+            lastTransactionId = new AtomicLong(pod);
         }
 
         void recordFailure(Failure failure) {
@@ -152,15 +141,7 @@ final class CacheRun {
             CacheReader reader = new CacheReader(cache, pod, counters, nanoClock);
             DatabaseWorkload workload = workload(setup, 1 + i);
             readers.add(reader);
-            addWorker(
-                    () -> {
-                        for (int left = readBursts.get() > 0 ? DatabaseWorkload.READ_BURST_FACTOR : 1;
-                                left > 0;
-                                left--) {
-                            reader.read(workload.rowsToRead());
-                        }
-                    },
-                    DatabaseWorkload.READS_PER_SECOND);
+            addWorker(() -> read(reader, workload), DatabaseWorkload.READS_PER_SECOND);
         }
         // After a database failover, pooled connections to the former primary must be evicted. Lockstep does that
         // when a writer calls it. The writer of a control or of a followed cache never does, so it evicts them itself.
@@ -169,15 +150,22 @@ final class CacheRun {
             CacheWriter writer = new CacheWriter(
                     cache, pool, evictOnFailure, table, workload(setup, 50 + i), counters, nanoClock, () -> stopped);
             writers.add(writer);
-            addWorker(
-                    () -> {
-                        if (readBursts.get() == 0) {
-                            writer.write();
-                        }
-                    },
-                    DatabaseWorkload.TRANSACTIONS_PER_SECOND);
+            addWorker(() -> write(writer), DatabaseWorkload.TRANSACTIONS_PER_SECOND);
         }
         warmUp(table, setup.database());
+    }
+
+    private void read(CacheReader reader, DatabaseWorkload workload) {
+        int count = readBursts.get() > 0 ? DatabaseWorkload.READ_BURST_FACTOR : 1;
+        for (int i = 0; i < count; i++) {
+            reader.read(workload.rowsToRead());
+        }
+    }
+
+    private void write(CacheWriter writer) throws InterruptedException {
+        if (readBursts.get() == 0) {
+            writer.write();
+        }
     }
 
     /**
@@ -199,7 +187,7 @@ final class CacheRun {
                 cache.afterCommit(warmUpChange);
             }
         }
-        // Fill the cache. The rows are split among three variants: plain, with a near cache, and with refresh-ahead.
+        // Fill the cache.
         for (CacheKind kind : CacheKind.values()) {
             cache.getAll(kind.filterRows(ItemTable.ALL_ROWS));
         }
@@ -282,9 +270,9 @@ final class CacheRun {
 
     Status status() throws Exception {
         return new Status(
-                counters.calls().sum(),
-                counters.reads().sum(),
-                counters.failed().sum(),
+                counters.calls.sum(),
+                counters.rowsRead.sum(),
+                counters.failed.sum(),
                 cache.counts(),
                 writers.stream().map(CacheWriter::completedCount).toList());
     }
@@ -309,8 +297,8 @@ final class CacheRun {
             if (!replied) {
                 inconclusiveReason = "Cannot check whether a failover lost cache invalidations: application process "
                         + pod + " received no reply from Redis at the end of the drill";
-                invalidationGaps.add(new InvalidationGap(
-                        0, CacheHistory.NEVER)); // without a reply, it is unknown what a failover has lost
+                // Without a reply, it is unknown what a failover has lost.
+                invalidationGaps.add(new InvalidationGap(0, CacheHistory.NEVER));
             }
         }
     }
@@ -320,7 +308,7 @@ final class CacheRun {
         // Wait out the time for which the cache may still return stale values.
         TimeUnit.NANOSECONDS.sleep(
                 (definition.isFollowed() ? LogFollowingAdapter.STALENESS_BOUND : CacheKind.NEAR_CACHE_LEASE).toNanos());
-        List<Failure> failures = List.copyOf(counters.failures());
+        List<Failure> failures = List.copyOf(counters.failures);
         CacheReader finalReader = new CacheReader(cache, pod, counters, nanoClock);
         for (int row : readers.isEmpty() ? List.<Integer>of() : ItemTable.ALL_ROWS) {
             // A connection that has been idle since a fault may fail, but only once.

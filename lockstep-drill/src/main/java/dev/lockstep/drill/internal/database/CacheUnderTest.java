@@ -77,8 +77,6 @@ record CacheUnderTest(
 
     /** The caches that a drill with this setup runs, Lockstep's first. */
     static List<CacheUnderTest> of(DatabaseSetup setup) {
-        // If follow() is set, the log-invalidated cache replaces Lockstep's two writer-invalidated caches. The
-        // conventional caches run only if controls() is set.
         Stream<CacheUnderTest> selected =
                 all().stream().filter(cache -> cache.isControl() ? setup.controls() : !setup.follow());
         return (setup.follow() ? Stream.concat(Stream.of(FOLLOWED), selected) : selected).toList();

@@ -90,7 +90,7 @@ final class CacheWriter {
             try {
                 connection.setAutoCommit(false);
                 if (transact(connection, plan)) {
-                    counters.calls().increment();
+                    counters.calls.increment();
                 }
                 return true;
             } catch (SQLException e) {
@@ -108,7 +108,7 @@ final class CacheWriter {
     /** Returns whether the transaction was committed. */
     private boolean transact(Connection connection, Transaction plan) throws Exception {
         // Each pod starts at its own number and steps by the pod count, so IDs are unique.
-        long transactionId = counters.lastTransactionId().addAndGet(DatabaseWorkload.PODS);
+        long transactionId = counters.lastTransactionId.addAndGet(DatabaseWorkload.PODS);
         Map<Integer, RowVersion> newVersions =
                 table.update(connection, plan.changed().rows(), transactionId);
         TimeUnit.MILLISECONDS.sleep(plan.workMillis());

@@ -60,20 +60,16 @@ final class DatabaseFaultInjector implements AutoCloseable {
             }
         } else if (failureReason == null && nowNanos >= cooldownEndNanos) {
             Overlap next = pendingOverlaps.peek();
-            // The next fault is due once its delay has passed since its Redis fault began, or when all Redis faults
-            // are over.
-            if (next != null
-                    && (redisIsDone
-                            || (next.redisFaultIndex() < redisFaults.size()
-                                    && nowNanos
-                                            >= redisFaults
-                                                            .get(next.redisFaultIndex())
-                                                            .fromNanos()
-                                                    + next.delayNanos()))) {
+            if (next != null && (redisIsDone || isDue(next, redisFaults, nowNanos))) {
                 pendingOverlaps.remove();
                 injectNext(nowNanos);
             }
         }
+    }
+
+    private static boolean isDue(Overlap overlap, List<FaultWindow> redisFaults, long nowNanos) {
+        int index = overlap.redisFaultIndex();
+        return index < redisFaults.size() && nowNanos >= redisFaults.get(index).fromNanos() + overlap.delayNanos();
     }
 
     /** Whether no fault is running, and only isolated ones are left. */

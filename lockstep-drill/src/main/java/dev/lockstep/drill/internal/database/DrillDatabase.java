@@ -119,8 +119,7 @@ final class DrillDatabase implements DrillRunner.Resource {
                 statements.addAll(
                         List.of(table(cache).createTableSql(), table(cache).insertRowsSql()));
             }
-            // follow() means that the cache is invalidated from the replication log, for which PostgreSQL needs a
-            // publication.
+            // PostgreSQL needs a publication to stream the changes of a table.
             if (setup.follow() && !pair.primary().isMysql()) {
                 statements.add("create publication lockstep for table " + ItemTable.FOLLOWED_TABLE);
             }
@@ -203,7 +202,6 @@ final class DrillDatabase implements DrillRunner.Resource {
     private void switchOverWithStaleRoute(int pod, LongSupplier nanoClock) {
         long startNanos = nanoClock.getAsLong();
         List<DatabaseRoute> stale = List.of(route(pod), logRoutes.get(pod - 1));
-        // stay() pins a route to its current server, and follow() points it at the primary again.
         stale.forEach(DatabaseRoute::stay);
         try {
             pair.switchOver();

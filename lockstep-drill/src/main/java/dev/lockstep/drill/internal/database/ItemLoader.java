@@ -15,19 +15,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Each value includes a description of its load. That explains a stale read, and distinguishes a caller's own load from one that the
  * cache stored or shared.
  */
-final class ItemLoader implements Loader<Integer, String> {
+record ItemLoader(ItemTable table, DatabaseWorkload workload, LongSupplier nanoClock)
+        implements Loader<Integer, String> {
     /** Where it is bound, it receives the values that the thread loads from a database replica, by row. */
     static final ScopedValue<Map<Integer, String>> FROM_REPLICA = ScopedValue.newInstance();
-
-    private final ItemTable table;
-    private final DatabaseWorkload workload;
-    private final LongSupplier nanoClock;
-
-    ItemLoader(ItemTable table, DatabaseWorkload workload, LongSupplier nanoClock) {
-        this.table = table;
-        this.workload = workload;
-        this.nanoClock = nanoClock;
-    }
 
     /** Who loaded a value, when, and from which kind of server; empty if the value does not say. */
     static String origin(@Nullable String value) {

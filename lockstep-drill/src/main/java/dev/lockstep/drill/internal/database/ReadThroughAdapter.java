@@ -16,7 +16,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Collectors;
@@ -86,12 +85,17 @@ class ReadThroughAdapter implements CacheAdapter {
         changes(changed).beforeCommit(transaction);
     }
 
+    /** Retries until Redis accepts the invalidation, as an application would. */
     @Override
     public void afterCommit(ChangedRows changed) throws Exception {
-        retryUntilAccepted(() -> {
-            changes(changed).afterCommit();
-            return changed;
-        });
+        while (true) {
+            try {
+                changes(changed).afterCommit();
+                return;
+            } catch (RedisException _) {
+                TimeUnit.MILLISECONDS.sleep(RETRY_DELAY_MILLIS);
+            }
+        }
     }
 
     /** Collects the cache keys that a transaction invalidates. */
@@ -99,25 +103,12 @@ class ReadThroughAdapter implements CacheAdapter {
         Changes changes = new Changes();
         caches.forEach((kind, cache) -> {
             if (changed.clearAll()) {
-                // addAll() invalidates the whole cache.
                 changes.addAll(cache);
             } else {
                 changes.add(cache, kind.filterRows(changed.rows()));
             }
         });
         return changes;
-    }
-
-    /** Retries an invalidation until Redis accepts it, as an application would. */
-    static void retryUntilAccepted(Callable<?> invalidation) throws Exception {
-        while (true) {
-            try {
-                invalidation.call();
-                return;
-            } catch (RedisException _) {
-                TimeUnit.MILLISECONDS.sleep(RETRY_DELAY_MILLIS);
-            }
-        }
     }
 
     @Override

@@ -17,8 +17,7 @@ record ReplicaReadExemption(List<PodFault> faults) {
 
     boolean covers(Read read, Promise promise) {
 
-        // SINCE_NOTIFIED is the eventually consistent cache's guarantee. During a STALE_ADDRESS fault, the pod reaches
-        // only the former primary, which is now a replica.
+        // During a STALE_ADDRESS fault, the pod reaches only the former primary, which is now a replica.
         return promise == Promise.SINCE_NOTIFIED
                 && read.replica() == ReplicaLoad.COUNTED
                 && faults.stream()

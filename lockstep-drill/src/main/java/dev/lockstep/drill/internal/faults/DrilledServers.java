@@ -34,18 +34,14 @@ public final class DrilledServers implements DrillRunner.Resource {
 
     private final DrillSettings.Topology topology;
     private final LocalDeployment deployment;
-    /** The start script that keeps a primary from returning empty and wiping its replicas. */
     private final GuardScript guard;
 
     private final DrillClock clock;
     private final DrillListener listener;
-    /** The node roles and failovers that the poller has seen. */
     private final ObservedShards observed;
 
     private final ServerPoller poller;
-    /** Moves a replica back to its own shard after Redis Cluster has attached it to another shard. */
     private final StrayReplicas strayReplicas;
-    /** The history of which shard owned which slot. */
     private final SlotPlacement placement;
 
     private final Map<String, CallCount> lastReportedCounts = new HashMap<>();
@@ -79,7 +75,6 @@ public final class DrilledServers implements DrillRunner.Resource {
             @Nullable Path serverBin,
             DrillClock clock,
             DrillListener listener) {
-        // links(true) puts a proxy in front of each server, so that faults can cut or delay its traffic.
         return start(builderFor(topology).links(true), topology, faults, serverBin, clock, listener);
     }
 

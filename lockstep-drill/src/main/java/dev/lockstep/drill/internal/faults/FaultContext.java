@@ -11,9 +11,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Everything needed to inject a fault: the servers, their observed state, and the slots of the workload's keys.
  *
- * @param placement which shard owns which slot
  * @param keySlots the slots in which the workload has keys
- * @param guard the start script that keeps a primary from returning empty and wiping its replicas
  * @param nanoClock nanoseconds since the drill's first call
  * @param application the process of the clients; null if they run in this JVM
  */

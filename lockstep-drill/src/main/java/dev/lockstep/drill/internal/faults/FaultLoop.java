@@ -267,8 +267,8 @@ public final class FaultLoop {
             ActiveFault fault = iterator.next();
             if (canSettle(fault, nowNanos)) {
                 iterator.remove();
-                settledWindows.add(
-                        window(fault, context.nanoClock().getAsLong())); // a restart may have delayed this tick
+                // Read the clock again, since a restart may have delayed this tick.
+                settledWindows.add(window(fault, context.nanoClock().getAsLong()));
                 progressLog.accept(describeEnd(fault));
             }
         }

@@ -8,7 +8,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -21,7 +20,6 @@ final class FaultRun {
     private final FaultContext context;
     private final Fault fault;
     private final int shard;
-    /** The shard's node roles and changes of primary, as seen by polling the servers. */
     private final ObservedShard observedShard;
 
     private final int primaryChangesAtStart;
@@ -38,7 +36,6 @@ final class FaultRun {
         this.primaryChangesAtStart = observedShard.changes().size();
     }
 
-    /** Picks the servers, and injects the fault. */
     static FaultRun inject(FaultContext context, Fault fault) {
         FaultRun run = new FaultRun(context, fault);
         if (run.pickServers()) {
@@ -146,11 +143,7 @@ final class FaultRun {
     /** Why the fault's background work failed, or why no target was found; null if nothing has failed. */
     @Nullable
     Throwable failure() {
-        if (!backgroundTask.isCompletedExceptionally()) {
-            return null;
-        }
-        Throwable failure = backgroundTask.handle((_, e) -> e).join();
-        return failure instanceof CompletionException && failure.getCause() != null ? failure.getCause() : failure;
+        return backgroundTask.isCompletedExceptionally() ? backgroundTask.exceptionNow() : null;
     }
 
     /** Describes the fault's target for the report, with any latency that the fault adds. */

@@ -275,7 +275,6 @@ public final class FaultTable {
         return run.inBackground(run.server()::restartEmpty);
     }
 
-    /** Restarts the server empty, but through the guard: a start script that keeps it from returning as primary and wiping its replicas. */
     private static Runnable restartGuarded(FaultRun run) {
         return run.inBackground(() -> run.context().guard().restartEmpty(run.deployment(), run.server()));
     }

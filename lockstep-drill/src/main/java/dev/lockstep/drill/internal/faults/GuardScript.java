@@ -15,10 +15,7 @@ import java.util.Objects;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Runs deploy/guard.sh as a server's start script would. The guard keeps a primary that has lost its data from returning as primary and
- * wiping its replicas. The build copies the script next to this class.
- */
+/** Runs the guard, deploy/guard.sh, as a server's start script would. The build copies the script next to this class. */
 public record GuardScript(@Nullable Path serverBin, String password) {
 
     /** Finds redis-cli or valkey-cli next to the server binary, or else on the PATH. */

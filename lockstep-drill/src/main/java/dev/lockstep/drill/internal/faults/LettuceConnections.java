@@ -67,14 +67,25 @@ public record LettuceConnections(
      */
     public static LettuceConnections openThroughEndpoint(
             DrillEndpoint endpoint, List<String> addresses, Duration timeout, ClientResources resources) {
+        EndpointKind kind = EndpointModel.of(endpoint.id()).kind();
+        return openEach(addresses, kind, "RedisClient, one connection to each address", timeout, resources);
+    }
+
+    /** As {@link #open}, with Lettuce's ordinary connection to the primary that the Sentinels name. It reads from no replica. */
+    public static LettuceConnections primaryOnly(String uri, Duration timeout, ClientResources resources) {
+        return openEach(List.of(uri), EndpointKind.PLAIN, "RedisClient.connect, one connection", timeout, resources);
+    }
+
+    private static LettuceConnections openEach(
+            List<String> addresses, EndpointKind kind, String setup, Duration timeout, ClientResources resources) {
         RedisClient client = RedisClient.create(resources);
         Runnable closeAction = () -> shutdown(client, resources);
         try {
             List<RedisURI> uris = addresses.stream().map(RedisURI::create).toList();
             uris.forEach(uri -> uri.setTimeout(timeout));
             ClientOptions.Builder options = ClientOptions.builder().timeoutOptions(TimeoutOptions.enabled(timeout));
-            List<String> settings = describeSettings(timeout, "RedisClient, one connection to each address");
-            if (EndpointModel.of(endpoint.id()).kind() == EndpointKind.TWEMPROXY) {
+            List<String> settings = describeSettings(timeout, setup);
+            if (kind == EndpointKind.TWEMPROXY) {
                 options.protocolVersion(ProtocolVersion.RESP2)
                         .maintNotificationsConfig(MaintNotificationsConfig.disabled());
                 uris.getFirst().setLibraryName("");
@@ -93,37 +104,13 @@ public record LettuceConnections(
         }
     }
 
-    /** As {@link #open}, with Lettuce's ordinary connection to the primary that the Sentinels name. It reads from no replica. */
-    public static LettuceConnections primaryOnly(String address, Duration timeout, ClientResources resources) {
+    private static LettuceConnections openSentinel(String address, Duration timeout, ClientResources resources) {
         RedisURI uri = RedisURI.create(address);
         uri.setTimeout(timeout);
-        RedisClient client = createClient(timeout, resources);
-        try {
-            RedisCommands<String, String> primary =
-                    connectWithRetries(() -> client.connect(uri)).sync();
-            return new LettuceConnections(
-                    primary,
-                    primary,
-                    describeSettings(timeout, "RedisClient.connect, one connection"),
-                    () -> shutdown(client, resources));
-        } catch (RuntimeException e) {
-            shutdown(client, resources);
-            throw e;
-        }
-    }
-
-    private static RedisClient createClient(Duration timeout, ClientResources resources) {
         RedisClient client = RedisClient.create(resources);
         client.setOptions(ClientOptions.builder()
                 .timeoutOptions(TimeoutOptions.enabled(timeout))
                 .build());
-        return client;
-    }
-
-    private static LettuceConnections openSentinel(String address, Duration timeout, ClientResources resources) {
-        RedisURI uri = RedisURI.create(address);
-        uri.setTimeout(timeout);
-        RedisClient client = createClient(timeout, resources);
         try {
             StatefulRedisMasterReplicaConnection<String, String> primary =
                     connectWithRetries(() -> MasterReplica.connect(client, StringCodec.UTF8, uri));

@@ -4,6 +4,7 @@ import dev.lockstep.drill.NodeLane;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -153,7 +154,7 @@ public final class ObservedShards {
     public List<PrimaryChange> primaryChanges() {
         return shards.stream()
                 .flatMap(observedShard -> observedShard.changes().stream())
-                .sorted((a, b) -> Long.compare(a.latestNanos(), b.latestNanos()))
+                .sorted(Comparator.comparingLong(PrimaryChange::latestNanos))
                 .toList();
     }
 

@@ -199,8 +199,8 @@ public record Schedule(List<Step> steps, Duration length) {
         long atMillis = 2_000L + random.nextInt(1_000);
         while (true) {
             if (undrawnKinds.isEmpty()) {
-                undrawnKinds.addAll(
-                        candidates); // draw without replacement, so that a short drill does not repeat one kind
+                // Draw without replacement, so that a short drill does not repeat one kind.
+                undrawnKinds.addAll(candidates);
             }
             Fault fault = drawFault(undrawnKinds.remove(random.nextInt(undrawnKinds.size())), random);
             long endMillis = atMillis + fault.duration().toMillis();

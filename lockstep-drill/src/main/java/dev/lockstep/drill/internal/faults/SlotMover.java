@@ -40,7 +40,6 @@ public final class SlotMover {
         this.context = context;
         int shards = context.observed().shardCount();
         int from = fault.shard(shards);
-        // The end time is Long.MAX_VALUE until the move completes.
         this.move = new SlotPlacement.Move(
                 chooseSlots(context, from, fault.selector()),
                 from,

@@ -17,11 +17,15 @@ public record Waiter(LongSupplier nanoClock) {
 
     private static final long POLL_INTERVAL_MILLIS = 20;
 
+    public long nowNanos() {
+        return nanoClock.getAsLong();
+    }
+
     /** Returns whether the condition became true in time. A check that throws counts as false. */
     public boolean tryAwait(BooleanSupplier condition, Duration timeout) throws InterruptedException {
-        long deadlineNanos = nanoClock.getAsLong() + timeout.toNanos();
+        long deadlineNanos = nowNanos() + timeout.toNanos();
         while (!evaluate(condition)) {
-            if (nanoClock.getAsLong() >= deadlineNanos) {
+            if (nowNanos() >= deadlineNanos) {
                 return false;
             }
             TimeUnit.MILLISECONDS.sleep(POLL_INTERVAL_MILLIS);

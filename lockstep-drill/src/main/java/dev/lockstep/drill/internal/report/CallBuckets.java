@@ -29,7 +29,7 @@ public final class CallBuckets {
 
     /** A moment before or after the drill counts for the first or the last bucket. */
     public void increment(Series series, long atNanos) {
-        buckets(series)[(int) Math.max(0, Math.min(bucketCount - 1, atNanos / BUCKET_NANOS))]++;
+        buckets(series)[Math.clamp(atNanos / BUCKET_NANOS, 0, bucketCount - 1)]++;
     }
 
     public Throughput throughput() {

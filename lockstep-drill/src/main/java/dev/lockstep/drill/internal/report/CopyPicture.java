@@ -3,6 +3,7 @@ package dev.lockstep.drill.internal.report;
 import dev.lockstep.drill.CopyResult;
 import dev.lockstep.drill.CopyResult.Sample;
 import dev.lockstep.sync.SyncProgress;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 
@@ -57,10 +58,7 @@ public final class CopyPicture {
         return svg.add("</svg>").toString();
     }
 
-    /**
-     * Draws a numbered band for each injected fault ({@code Struck}), from its start until recovery ({@code wholeNanos}). Also draws a
-     * vertical line wherever a copying process was killed.
-     */
+    /** Draws a numbered band for each fault, from its start until recovery, and a vertical line for each killed copier. */
     private void drawFaults() {
         for (int i = 0; i < result.struck().size(); i++) {
             CopyResult.Struck injected = result.struck().get(i);
@@ -124,10 +122,7 @@ public final class CopyPicture {
                 rates[bucket] = rate;
             }
         }
-        double maxRate = 1;
-        for (double rate : rates) {
-            maxRate = Math.max(maxRate, rate);
-        }
+        double maxRate = Arrays.stream(rates).reduce(1, Math::max);
         StringBuilder points = new StringBuilder();
         for (int i = 0; i < BUCKETS; i++) {
             appendPoint(

@@ -137,7 +137,6 @@ public final class ReportPage {
         setText("repeat", reproducibilityNote);
     }
 
-    /** Adds a column of settings. */
     public void addSettings(String title, List<String> lines) {
         settings.add("<div><h3>%s</h3><ul>", title);
         lines.forEach(line -> settings.add("<li><code>%s</code></li>", line));
@@ -170,7 +169,6 @@ public final class ReportPage {
         }
     }
 
-    /** The rows of a table of faults. */
     private static String faultRows(List<FaultWindow> faults) {
         Markup rows = new Markup();
         rows.add("<tr><th></th><th>fault</th><th>started</th><th>ended</th><th>recovered</th></tr>");
@@ -188,7 +186,6 @@ public final class ReportPage {
         return rows.toString();
     }
 
-    /** Reads a resource from the jar. */
     public static String readResource(String name) {
         try (InputStream in = Objects.requireNonNull(ReportPage.class.getResourceAsStream(name))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);

@@ -72,7 +72,8 @@ public final class CheckedWorkload {
                     finalValues,
                     SlotPlacement.single(),
                     ApplicationPauses.fromFaults(faults));
-            ClientJudge.Conditions conditions = new ClientJudge.Conditions(faults, lengthNanos, true, null, false);
+            ClientJudge.Conditions conditions =
+                    new ClientJudge.Conditions(faults, lengthNanos, true, null, false, List.of());
             return ClientJudge.judge(client.name(), client.settings(), history, conditions, client.readsByReplica());
         }
     }

@@ -39,7 +39,7 @@ class ClientJudgeTest {
 
     private static Verdict verdict(Script script, long readsByReplica, @Nullable String problem) {
         ClientJudge.Conditions around =
-                new ClientJudge.Conditions(List.of(FAULT), Script.millis(1_000), true, problem, false);
+                new ClientJudge.Conditions(List.of(FAULT), Script.millis(1_000), true, problem, false, List.of());
         return ClientJudge.judge("client", List.of(), script.history(), around, readsByReplica)
                 .verdict();
     }
@@ -88,7 +88,7 @@ class ClientJudgeTest {
     @Test
     void isUnknownIfAClientBehindAnAddressNeverWroteAgain() {
         ClientJudge.Conditions behind =
-                new ClientJudge.Conditions(List.of(FAULT), Script.millis(3_000), true, null, true);
+                new ClientJudge.Conditions(List.of(FAULT), Script.millis(3_000), true, null, true, List.of());
         Script script = healthy(200)
                 .call(WRITER, Op.WRITE, Script.REGISTER, 2, 1_500, Script.NOT_SENT)
                 .read(WRITER, Op.READ_PRIMARY, 1, 2_000);

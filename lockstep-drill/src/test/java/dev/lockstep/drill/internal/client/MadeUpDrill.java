@@ -127,7 +127,7 @@ public final class MadeUpDrill {
                 name,
                 List.of("timeout 5s", "socketTimeout 500ms"),
                 history,
-                new ClientJudge.Conditions(faults, LENGTH, true, null, false),
+                new ClientJudge.Conditions(faults, LENGTH, true, null, false, List.of()),
                 12_345);
     }
 }

@@ -28,7 +28,7 @@ class UnkeptPromisesTest {
 
     private static ClientResult judged(Script script) {
         ClientJudge.Conditions conditions =
-                new ClientJudge.Conditions(List.of(), Script.millis(9_000), true, null, false);
+                new ClientJudge.Conditions(List.of(), Script.millis(9_000), true, null, false, List.of());
         return ClientJudge.judge("Lockstep", List.of(), script.history(), conditions, 0);
     }
 

@@ -25,7 +25,7 @@ class VerdictTableTest {
 
     @Test
     void hasAColumnForEachClientAndARowForEachAnomaly() {
-        List<VerdictTable.Row> rows = VerdictTable.rows(result);
+        List<VerdictTable.Row> rows = ClientTable.of(result).rows();
 
         assertThat(rows.get(0))
                 .isEqualTo(new VerdictTable.Row("verdict", List.of("VALID", "INVALID"), List.of(false, true)));
@@ -46,7 +46,7 @@ class VerdictTableTest {
 
     @Test
     void countsApartWhatWasToldAsAskedFor() {
-        assertThat(VerdictTable.rows(result))
+        assertThat(ClientTable.of(result).rows())
                 .filteredOn(row -> row.title().equals(Formats.UNCONFIRMED_LABEL)
                         || row.title().equals("failed calls"))
                 .extracting(VerdictTable.Row::cells)

@@ -97,7 +97,7 @@ class CopyPlanTest {
             targets.add(plan.target());
             plan.faults().forEach(strike -> {
                 faults.add(strike.fault());
-                assertThat(CopyFaultRequirements.isApplicable(strike.fault(), plan.source(), plan.target()))
+                assertThat(strike.fault().appliesTo(plan.source(), plan.target()))
                         .isTrue();
             });
         }
@@ -154,7 +154,7 @@ class CopyPlanTest {
                     CopyDrillSettings.Kind next = plan.sourceAfter(strike);
                     others.add(next);
                     assertThat(plan.faults().subList(i, plan.faults().size()))
-                            .allMatch(later -> CopyFaultRequirements.isApplicable(later.fault(), next, plan.target()));
+                            .allMatch(later -> later.fault().appliesTo(next, plan.target()));
                 }
             }
         }
